@@ -55,6 +55,8 @@ struct Accumulator {
   bool repeats_input = false;                 // `input` gives the same value as that of the accumulator before
 
   bool JoinsArrays() const { return op == Operator::kConcatArrays || op == Operator::kSetUnion; }
+  // Whether it takes the least values, or those of the first documents, in some order.
+  bool Ranks() const { return order || op == Operator::kMinN || op == Operator::kMaxN; }
 
   // `spec` is the operator with its operand: {$sum: "$total"}. kInvalidArgument names the accumulator and what it
   // needs, but not the field.

@@ -4,6 +4,7 @@
 
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/bytes.h"
 #include "query/accumulator_state.h"
 
 namespace terrane::query {
@@ -28,18 +29,12 @@ std::optional<ValueView> FindTyped(std::string_view bson, std::string_view name,
   return value && value->type() == type ? value : std::nullopt;
 }
 
-Value WritePartial(const document::NumberSum& state) {
-  return state.State();
+Value WritePartial(const std::unique_ptr<document::NumberSum>& state) {
+  return state->State();
 }
 
 Value WritePartial(const GatheredDeviation& state) {
   return FinishPartial(Builder().Append("c", state.count).Append("m", state.mean).Append("s", state.squares));
-}
-
-Value WritePartial(const GatheredValue& state) {
-  Builder out;
-  if (state.value) out.Append("v", *state.value);
-  return FinishPartial(out);
 }
 
 Value WritePartial(const std::unique_ptr<GatheredList>& state) {
@@ -56,8 +51,8 @@ Value WritePartial(const std::unique_ptr<GatheredObject>& state) {
 
 Value WritePartial(const std::unique_ptr<GatheredRanking>& state) {
   ArrayBuilder out;
-  for (const GatheredRanking::Entry& entry : state->Sorted()) {
-    out.Add(FinishPartial(Builder().Append("k", Value::Binary(entry.key)).Append("v", entry.value)));
+  for (const GatheredRanking::Entry* entry : state->Sorted()) {
+    out.Add(FinishPartial(Builder().Append("k", Value::Binary(entry->key)).Append("v", entry->value)));
   }
   return {Type::kArray, out.Finish()};
 }
@@ -66,10 +61,27 @@ Value WritePartial(const std::unique_ptr<GatheredCovariance>& state) {
   return state->State();
 }
 
-bool ReadSum(ValueView partial, document::NumberSum* state) {
-  const std::optional<document::NumberSum> sum = document::NumberSum::FromState(partial);
-  if (sum) state->Merge(*sum);
-  return sum.has_value();
+template <typename State>
+Type AppendPartialOf(const State& state, std::string* out) {
+  const Value partial = WritePartial(state);
+  out->append(partial.view().bytes());
+  return partial.type();
+}
+
+// The usual states need no allocation.
+Type AppendPartialOf(const WholeSum& state, std::string* out) {
+  state.AppendState(out);
+  return Type::kDocument;
+}
+
+Type AppendPartialOf(const GatheredValue& state, std::string* out) {
+  const size_t start = document::OpenDocument(out);
+  if (const std::optional<ValueView> value = state.value()) {
+    document::AppendElementHead(static_cast<uint8_t>(value->type()), "v", out);
+    out->append(value->bytes());
+  }
+  document::CloseDocument(start, out);
+  return Type::kDocument;
 }
 
 bool ReadDeviation(std::string_view bson, GatheredDeviation* state) {
@@ -94,8 +106,23 @@ bool ReadRanking(std::string_view array, GatheredRanking* state, int64_t* bytes)
 
 }  // namespace
 
+Type AccumulatorState::AppendPartial(std::string* out) const {
+  return std::visit([out](const auto& state) { return AppendPartialOf(state, out); }, state_);
+}
+
 Value AccumulatorState::Partial() const {
-  return std::visit([](const auto& state) { return WritePartial(state); }, state_);
+  std::string bytes;
+  const Type type = AppendPartial(&bytes);
+  return {type, std::move(bytes)};
+}
+
+bool AccumulatorState::MergeSum(ValueView partial, int64_t* bytes) {
+  if (WholeSum* const whole = std::get_if<WholeSum>(&state_)) {
+    if (const std::optional<WholeSum> other = WholeSum::OfState(partial); other && whole->Add(*other)) return true;
+  }
+  const std::optional<document::NumberSum> sum = document::NumberSum::FromState(partial);
+  if (sum) WideSum(bytes).Merge(*sum);
+  return sum.has_value();
 }
 
 absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView partial, document::Collation collation,
@@ -104,8 +131,9 @@ absl::Status AccumulatorState::Merge(const Accumulator& accumulator, ValueView p
                         std::holds_alternative<std::unique_ptr<GatheredSet>>(state_) ||
                         std::holds_alternative<std::unique_ptr<GatheredRanking>>(state_);
   bool valid = partial.type() == (is_array ? Type::kArray : Type::kDocument);
-  if (valid && std::holds_alternative<document::NumberSum>(state_)) {
-    valid = ReadSum(partial, &As<document::NumberSum>());
+  if (valid && (std::holds_alternative<WholeSum>(state_) ||
+                std::holds_alternative<std::unique_ptr<document::NumberSum>>(state_))) {
+    valid = MergeSum(partial, bytes);
   } else if (valid && std::holds_alternative<GatheredDeviation>(state_)) {
     valid = ReadDeviation(partial.AsDocument(), &As<GatheredDeviation>());
   } else if (valid && std::holds_alternative<std::unique_ptr<GatheredRanking>>(state_)) {

@@ -1,7 +1,6 @@
 #include "query/accumulator_state.h"
 
 #include <algorithm>
-#include <cstdlib>
 #include <string>
 #include <utility>
 #include <vector>
@@ -9,8 +8,8 @@
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/expression/expression_decimal.h"
 #include "document/expression/percentile.h"
-#include "document/key_encoding.h"
 #include "document/work_meter.h"
 
 namespace terrane::query {
@@ -25,57 +24,46 @@ bool IsNullish(const std::optional<ValueView>& value) {
   return !value || value->type() == Type::kNull || value->type() == Type::kUndefined;
 }
 
-double NumberOf(ValueView number) {
-  if (number.type() == Type::kDouble) return number.AsDouble();
-  if (number.type() != Type::kDecimal128) return static_cast<double>(number.AsInt64());
-  return std::strtod(DecimalToString(number.AsDecimal128()).c_str(), nullptr);
-}
-
-// The documents with the least keys are kept. $bottom wants the last ones, so it inverts the keys.
-std::string RankingKey(const Accumulator& accumulator, document::Collation collation, std::string_view document) {
-  std::string key = collation.KeyOf(*accumulator.order, document);
-  if (accumulator.op == Operator::kBottom || accumulator.op == Operator::kBottomN) {
-    for (char& c : key) c = static_cast<char>(~c);
-  }
-  return key;
-}
-
-// The same for $minN and $maxN.
-std::string ValueKey(Operator op, ValueView value) {
-  std::string key;
-  if (op == Operator::kMinN) {
-    document::AppendKey(value, &key);
-  } else {
-    document::AppendKeyDescending(value, &key);
-  }
-  return key;
-}
-
 bool IsBetter(Operator op, document::Collation collation, ValueView value, const GatheredValue& best) {
-  if (!best.value) return true;
-  const int order = collation.Compare(value, *best.value);
+  if (!best.value()) return true;
+  const int order = collation.Compare(value, *best.value());
   return op == Operator::kMin ? order < 0 : order > 0;
-}
-
-Value RankingResult(Operator op, const GatheredRanking& ranking) {
-  std::vector<GatheredRanking::Entry> entries = ranking.Sorted();
-  if (op == Operator::kTop || op == Operator::kBottom) return entries.empty() ? Value() : entries.front().value;
-  if (op == Operator::kBottomN) {
-    std::ranges::stable_sort(entries, std::ranges::greater(), &GatheredRanking::Entry::key);
-  }
-  document::ArrayBuilder array;
-  for (const GatheredRanking::Entry& entry : entries) array.Add(entry.value);
-  return Value(Type::kArray, array.Finish());
 }
 
 Value PercentileResult(const Accumulator& accumulator, const GatheredList& list) {
   std::vector<double> numbers;
   numbers.reserve(list.values.size());
-  for (const Value& value : list.values) numbers.push_back(NumberOf(value));
+  for (const Value& value : list.values) numbers.push_back(document::expression::ToDouble(value));
   return document::Percentiles(std::move(numbers), accumulator.fractions, accumulator.op == Operator::kPercentile);
 }
 
 }  // namespace
+
+std::optional<std::string> RankingKey(const Accumulator& accumulator, std::optional<ValueView> value,
+                                      std::string_view document, document::Collation collation) {
+  if (!accumulator.order && IsNullish(value)) return std::nullopt;
+  std::string key = accumulator.order ? collation.KeyOf(*accumulator.order, document) : collation.EncodeKey(*value);
+  const Operator op = accumulator.op;
+  if (op == Operator::kBottom || op == Operator::kBottomN || op == Operator::kMaxN) {
+    for (char& c : key) c = static_cast<char>(~c);
+  }
+  return key;
+}
+
+Value RankingResult(const Accumulator& accumulator, std::vector<const GatheredRanking::Entry*> entries) {
+  const Operator op = accumulator.op;
+  if (op == Operator::kTop || op == Operator::kBottom) return entries.empty() ? Value() : entries.front()->value;
+  if (op == Operator::kBottomN) std::ranges::stable_sort(entries, std::ranges::greater(), &GatheredRanking::Entry::key);
+  document::ArrayBuilder array;
+  for (const GatheredRanking::Entry* entry : entries) array.Add(entry->value);
+  return {Type::kArray, array.Finish()};
+}
+
+absl::Status CheckJoinedArray(const Accumulator& accumulator, ValueView value) {
+  if (value.type() == Type::kArray) return absl::OkStatus();
+  return Invalid(ErrorKind::kWrongType, "field '", accumulator.field, "': ", accumulator.name,
+                 " needs arrays, but got a value of type ", TypeName(value.type()));
+}
 
 AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
   switch (accumulator.op) {
@@ -123,25 +111,33 @@ AccumulatorState::AccumulatorState(const Accumulator& accumulator, int64_t n) {
   }
 }
 
+int64_t AccumulatorState::empty_bytes() const {
+  const auto apart = [](const auto& state) -> size_t {
+    if constexpr (requires { *state; }) return sizeof(*state);
+    return 0;
+  };
+  return static_cast<int64_t>(sizeof(*this) + std::visit(apart, state_));
+}
+
 absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional<ValueView> value,
                                    std::string_view document, document::Collation collation, int64_t* bytes) {
   document::WorkMeter::Check();
   switch (accumulator.op) {
     case Operator::kCount: {
       static const Value one = Value::Int32(1);
-      As<document::NumberSum>().Add(one);
+      AddToSum(one, bytes);
       break;
     }
     case Operator::kSum:
     case Operator::kAvg:
-      if (value && value->IsNumber()) As<document::NumberSum>().Add(*value);
+      if (value) AddToSum(*value, bytes);
       break;
     case Operator::kStdDevPop:
     case Operator::kStdDevSamp:
-      if (value && value->IsNumber()) As<GatheredDeviation>().Add(NumberOf(*value));
+      if (value && value->IsNumber()) As<GatheredDeviation>().Add(document::expression::ToDouble(*value));
       break;
     case Operator::kFirst:
-      if (!As<GatheredValue>().value) As<GatheredValue>().Set(value.value_or(ValueView()), bytes);
+      if (!As<GatheredValue>().value()) As<GatheredValue>().Set(value.value_or(ValueView()), bytes);
       break;
     case Operator::kLast:
       As<GatheredValue>().Set(value.value_or(ValueView()), bytes);
@@ -167,13 +163,16 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
       Apart<GatheredCovariance>().Add(value.value_or(ValueView()));
       break;
     case Operator::kAddToSet:
-      if (value) Apart<GatheredSet>().Add(collation.EncodeKey(*value), *value, bytes);
+      if (value) Apart<GatheredSet>().Add(*value, collation, bytes);
       break;
     case Operator::kTop:
     case Operator::kTopN:
     case Operator::kBottom:
     case Operator::kBottomN:
-      Apart<GatheredRanking>().Add(RankingKey(accumulator, collation, document), value.value_or(ValueView()), bytes);
+    case Operator::kMinN:
+    case Operator::kMaxN:
+      if (std::optional<std::string> key = RankingKey(accumulator, value, document, collation))
+        Apart<GatheredRanking>().Add(*std::move(key), value.value_or(ValueView()), bytes);
       break;
     case Operator::kMergeObjects:
       if (IsNullish(value)) break;
@@ -188,24 +187,38 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional
       if (IsNullish(value)) break;
       if (IsBetter(accumulator.op, collation, *value, As<GatheredValue>())) As<GatheredValue>().Set(*value, bytes);
       break;
-    case Operator::kMinN:
-    case Operator::kMaxN:
-      if (IsNullish(value)) break;
-      Apart<GatheredRanking>().Add(ValueKey(accumulator.op, collation.Fold(*value)), *value, bytes);
-      break;
   }
   return absl::OkStatus();
 }
 
+void AccumulatorState::AddToSum(ValueView number, int64_t* bytes) {
+  if (WholeSum* const whole = std::get_if<WholeSum>(&state_)) {
+    if (const std::optional<WholeSum> one = WholeSum::OfNumber(number); one && whole->Add(*one)) return;
+  }
+  if (number.IsNumber()) WideSum(bytes).Add(number);
+}
+
+document::NumberSum& AccumulatorState::WideSum(int64_t* bytes) {
+  if (const WholeSum* const whole = std::get_if<WholeSum>(&state_)) {
+    state_ = std::make_unique<document::NumberSum>(whole->count == 0 ? document::NumberSum()
+                                                                     : *document::NumberSum::FromState(Partial()));
+    *bytes += static_cast<int64_t>(sizeof(document::NumberSum));
+  }
+  return Apart<document::NumberSum>();
+}
+
+Value AccumulatorState::SumResult(bool is_average) const {
+  const auto result = [is_average](const auto& sum) { return is_average ? sum.Average() : sum.Total(); };
+  const WholeSum* const whole = std::get_if<WholeSum>(&state_);
+  return whole != nullptr ? result(*whole) : result(Apart<document::NumberSum>());
+}
+
 absl::Status AccumulatorState::AddElements(const Accumulator& accumulator, ValueView array,
                                            document::Collation collation, int64_t* bytes) {
-  if (array.type() != Type::kArray) {
-    return Invalid(ErrorKind::kWrongType, "field '", accumulator.field, "': ", accumulator.name,
-                   " needs arrays, but got a value of type ", TypeName(array.type()));
-  }
+  TERRANE_RETURN_IF_ERROR(CheckJoinedArray(accumulator, array));
   for (const document::Field& element : document::Fields(array.AsDocument())) {
     if (accumulator.op == Operator::kSetUnion) {
-      Apart<GatheredSet>().Add(collation.EncodeKey(element.value), element.value, bytes);
+      Apart<GatheredSet>().Add(element.value, collation, bytes);
     } else {
       Apart<GatheredList>().Append(element.value, bytes);
     }
@@ -217,9 +230,8 @@ Value AccumulatorState::Result(const Accumulator& accumulator) const {
   switch (accumulator.op) {
     case Operator::kSum:
     case Operator::kCount:
-      return std::get<document::NumberSum>(state_).Total();
     case Operator::kAvg:
-      return std::get<document::NumberSum>(state_).Average();
+      return SumResult(accumulator.op == Operator::kAvg);
     case Operator::kStdDevPop:
     case Operator::kStdDevSamp:
       return std::get<GatheredDeviation>(state_).Result(accumulator.op == Operator::kStdDevSamp);
@@ -227,7 +239,7 @@ Value AccumulatorState::Result(const Accumulator& accumulator) const {
     case Operator::kMax:
     case Operator::kFirst:
     case Operator::kLast:
-      return std::get<GatheredValue>(state_).value.value_or(Value());
+      return Value(std::get<GatheredValue>(state_).value().value_or(ValueView()));
     case Operator::kPush:
     case Operator::kFirstN:
     case Operator::kLastN:
@@ -245,7 +257,7 @@ Value AccumulatorState::Result(const Accumulator& accumulator) const {
     case Operator::kMergeObjects:
       return Apart<GatheredObject>().Result();
     default:
-      return RankingResult(accumulator.op, Apart<GatheredRanking>());
+      return RankingResult(accumulator, Apart<GatheredRanking>().Sorted());
   }
 }
 

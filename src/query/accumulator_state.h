@@ -7,8 +7,10 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <string>
 #include <string_view>
 #include <variant>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "document/collation.h"
@@ -17,8 +19,17 @@
 #include "query/accumulator.h"
 #include "query/covariance.h"
 #include "query/gathered.h"
+#include "query/whole_sum.h"
 
 namespace terrane::query {
+
+// For an accumulator that Ranks: the values with the least keys are kept. nullopt: this one does not count.
+std::optional<std::string> RankingKey(const Accumulator& accumulator, std::optional<document::ValueView> value,
+                                      std::string_view document, document::Collation collation);
+// `entries` are those that are kept, the least key first.
+document::Value RankingResult(const Accumulator& accumulator, std::vector<const GatheredRanking::Entry*> entries);
+// For an accumulator that JoinsArrays. kInvalidArgument: the value is no array.
+absl::Status CheckJoinedArray(const Accumulator& accumulator, document::ValueView value);
 
 class AccumulatorState {
  public:
@@ -26,10 +37,13 @@ class AccumulatorState {
   AccumulatorState(const Accumulator& accumulator, int64_t n);
 
   // `value` is what accumulator.input gives for the document, and nullopt if that is missing. Only $top and its like
-  // read `document`. `bytes` counts the memory that this state holds beyond its own size. kInvalidArgument names field
+  // read `document`. `bytes` counts the memory that this state holds beyond empty_bytes(). kInvalidArgument names field
   // and accumulator: the value has a wrong type.
   absl::Status Add(const Accumulator& accumulator, std::optional<document::ValueView> value, std::string_view document,
                    document::Collation collation, int64_t* bytes);
+
+  // The memory of a new state, with its own size.
+  int64_t empty_bytes() const;
 
   document::Value Result(const Accumulator& accumulator) const;
 
@@ -42,12 +56,19 @@ class AccumulatorState {
   //   $median, $percentile         [numbers]
   //   $mergeObjects                the object
   //   all others                   [{k: key, v: value}, ..], the least key first
+  // Returns its type.
+  document::Type AppendPartial(std::string* out) const;
   document::Value Partial() const;
   // Partial results must come in the order of their documents. kDataLoss: it is none of this accumulator.
   absl::Status Merge(const Accumulator& accumulator, document::ValueView partial, document::Collation collation,
                      int64_t* bytes);
 
  private:
+  void AddToSum(document::ValueView number, int64_t* bytes);
+  // Replaces a WholeSum.
+  document::NumberSum& WideSum(int64_t* bytes);
+  bool MergeSum(document::ValueView partial, int64_t* bytes);
+  document::Value SumResult(bool is_average) const;
   absl::Status AddElements(const Accumulator& accumulator, document::ValueView array, document::Collation collation,
                            int64_t* bytes);
   template <typename T>
@@ -59,9 +80,9 @@ class AccumulatorState {
     return *std::get<std::unique_ptr<T>>(state_);
   }
 
-  std::variant<document::NumberSum, GatheredDeviation, GatheredValue, std::unique_ptr<GatheredList>,
-               std::unique_ptr<GatheredSet>, std::unique_ptr<GatheredObject>, std::unique_ptr<GatheredRanking>,
-               std::unique_ptr<GatheredCovariance>>
+  std::variant<WholeSum, std::unique_ptr<document::NumberSum>, GatheredDeviation, GatheredValue,
+               std::unique_ptr<GatheredList>, std::unique_ptr<GatheredSet>, std::unique_ptr<GatheredObject>,
+               std::unique_ptr<GatheredRanking>, std::unique_ptr<GatheredCovariance>>
       state_;
 };
 

@@ -27,6 +27,7 @@ using document::ValueView;
 
 struct BucketAutoPlan final : StagePlan {
   std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next) const override;
+  document::FieldSet Needs(document::FieldSet /*later*/) const override { return group.Needs(); }
 
   Group group;
   std::vector<int64_t> counts;  // `n` of each accumulator

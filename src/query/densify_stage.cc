@@ -30,6 +30,10 @@ constexpr size_t kMostPartitionFields = 32;
 struct DensifyPlan final : StagePlan {
   enum class Bounds { kFull, kPartition, kGiven };
   std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next) const override;
+  document::FieldSet Needs(document::FieldSet later) const override {
+    for (const std::string& one : partition_paths) later.AddPath(one);
+    return later.AddPath(path);
+  }
 
   std::string path;
   std::vector<std::string> partition_paths;

@@ -53,6 +53,7 @@ struct DocumentsPlan final : SourcePlan {
   std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source>) const override {
     return std::make_unique<DocumentsSource>(step, array, &state->run);
   }
+  document::FieldSet Needs(document::FieldSet /*later*/) const override { return {}; }
 
   document::Expression array;
 };

@@ -18,6 +18,11 @@ namespace {
 
 struct FacetPlan final : SourcePlan {
   std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source> input) const override;
+  document::FieldSet Needs(document::FieldSet /*later*/) const override {
+    document::FieldSet fields;
+    for (const auto& facet : facets) fields.Add(FieldsNeededBy(facet.second.steps()));
+    return fields;
+  }
 
   std::vector<std::pair<std::string, Pipeline>> facets;
 };

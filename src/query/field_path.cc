@@ -8,6 +8,7 @@
 #include "document/bytes.h"
 #include "document/expression/expression_node.h"
 #include "document/limits.h"
+#include "document/reference.h"
 
 namespace terrane::query {
 namespace {
@@ -49,7 +50,8 @@ absl::Status CheckPath(std::string_view what, std::string_view path) {
   for (size_t start = 0; start <= path.size(); ++components) {
     const size_t dot = std::min(path.find('.', start), path.size());
     if (dot == start) return InvalidArgument(what, " '", path, "' has an empty component");
-    if (path[start] == '$') return InvalidArgument(what, " '", path, "' has a component that begins with $");
+    if (path[start] == '$' && !document::IsFieldOfReference(path.substr(start, dot - start)))
+      return InvalidArgument(what, " '", path, "' has a component that begins with $");
     start = dot + 1;
   }
   if (path.find('\0') != path.npos) return InvalidArgument(what, " holds NUL");
@@ -70,6 +72,15 @@ bool HasNumericComponent(std::string_view path) {
 }
 
 std::string WithField(std::string_view bson, std::string_view path, const std::optional<ValueView>& value) {
+  constexpr size_t kBytesOfHead = 2;
+  std::string out;
+  out.reserve(bson.size() + kBytesOfHead + path.size() + (value ? value->bytes().size() : 0));
+  AppendWithField(bson, path, value, &out);
+  return out;
+}
+
+void AppendWithField(std::string_view bson, std::string_view path, const std::optional<ValueView>& value,
+                     std::string* out) {
   const std::string_view name = TakeComponent(&path);
   std::string_view before = bson.substr(4, bson.size() - 5);
   std::string_view after;
@@ -81,20 +92,24 @@ std::string WithField(std::string_view bson, std::string_view path, const std::o
     before = before.substr(0, static_cast<size_t>(field.element.data() - before.data()));
     break;
   }
-  static const std::string empty = document::Builder().Finish();
-  const std::string inner =
-      path.empty() ? "" : WithField(old.type() == Type::kDocument ? old.AsDocument() : empty, path, value);
-  const std::optional<ValueView> next = path.empty() ? value : ValueView(Type::kDocument, inner);
-  std::string out;
-  out.reserve(empty.size() + before.size() + after.size() + (next ? name.size() + 2 + next->bytes().size() : 0));
-  document::OpenDocument(&out);
-  out.append(before);
-  if (next) {
-    document::AppendElementHead(static_cast<uint8_t>(next->type()), name, &out);
-    out.append(next->bytes());
+  const size_t start = document::OpenDocument(out);
+  out->append(before);
+  if (!path.empty()) {
+    static const std::string empty = document::Builder().Finish();
+    document::AppendElementHead(static_cast<uint8_t>(Type::kDocument), name, out);
+    AppendWithField(old.type() == Type::kDocument ? old.AsDocument() : empty, path, value, out);
+  } else if (value) {
+    document::AppendElementHead(static_cast<uint8_t>(value->type()), name, out);
+    out->append(value->bytes());
   }
-  document::CloseDocument(0, &out.append(after));
-  return out;
+  document::CloseDocument(start, &out->append(after));
+}
+
+bool MeetsArray(std::string_view bson, std::string_view path) {
+  ValueView value(Type::kDocument, bson);
+  while (!path.empty() && value.type() == Type::kDocument)
+    value = document::FindDirect(value.AsDocument(), TakeComponent(&path)).value_or(ValueView());
+  return value.type() == Type::kArray;
 }
 
 std::vector<ValueView> ValuesAt(std::string_view bson, std::string_view path) {
@@ -104,6 +119,8 @@ std::vector<ValueView> ValuesAt(std::string_view bson, std::string_view path) {
 }
 
 absl::Status CheckLevels(std::string_view bson) {
+  constexpr size_t kLeastBytesOfLevel = 7;
+  if (bson.size() <= kLeastBytesOfLevel * document::kMaxNesting) return absl::OkStatus();
   if (document::expression::HasLevels(bson, document::kMaxNesting)) return absl::OkStatus();
   return InvalidArgument("a result is nested deeper than ", document::kMaxNesting, " levels");
 }

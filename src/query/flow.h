@@ -48,9 +48,10 @@ struct SortedRead {
   std::string sort;       // empty: by the hinted index, or as preferred
   std::string preferred;  // from FlowHost::PreferredOrder
   int64_t skip = 0;
-  int64_t limit = 0;       // 0: none
-  std::string projection;  // empty: whole documents
-  std::string distinct;    // not empty: only the first document for each value of this field is needed
+  int64_t limit = 0;             // 0: none
+  std::string projection;        // empty: whole documents
+  std::string distinct;          // not empty: only the first document for each value of this field is needed
+  bool descending_keys = false;  // where the host keeps ties in the order of their keys: the last one comes first
 };
 // The source of such a read may end with this error before its first document.
 absl::Status NoOrder();
@@ -82,8 +83,11 @@ class FlowHost {
   virtual std::string PreferredOrder(const std::string& /*collection*/, const SortedRead& /*read*/) const { return ""; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
-  // Only for choosing the cheaper of two ways to the same results.
+  // No stage asks this.
   virtual std::chrono::nanoseconds Now() const { return {}; }
+  // How many documents and index entries the shards have examined for the pages that the flow has asked for. Only for
+  // choosing the cheaper of two ways to the same results.
+  virtual int64_t Examined() const { return 0; }
   // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.
   virtual bool WantsPause() = 0;
 };

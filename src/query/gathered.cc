@@ -53,9 +53,16 @@ Value GatheredDeviation::Result(bool of_sample) const {
 }
 
 void GatheredValue::Set(ValueView next, int64_t* bytes) {
-  *bytes += static_cast<int64_t>(next.bytes().size());
-  if (value) *bytes -= static_cast<int64_t>(value->view().bytes().size());
-  value = Value(next);
+  const size_t size = next.bytes().size();
+  if (size != size_) {
+    if (large_ != nullptr) *bytes -= size_;
+    large_ = size > small_.size() ? std::make_unique_for_overwrite<char[]>(size) : nullptr;
+    size_ = static_cast<uint32_t>(size);
+    if (large_ != nullptr) *bytes += size_;
+  }
+  next.bytes().copy(large_ != nullptr ? large_.get() : small_.data(), size);
+  type_ = next.type();
+  is_set_ = true;
 }
 
 void GatheredList::Append(ValueView value, int64_t* bytes) {
@@ -80,16 +87,15 @@ Value GatheredList::Result() const {
   return {document::Type::kArray, array.Finish()};
 }
 
-void GatheredSet::Add(std::string key, ValueView value, int64_t* bytes) {
-  const int64_t key_bytes = static_cast<int64_t>(sizeof(std::string) + key.size());
-  if (!keys.insert(std::move(key)).second) return;
-  *bytes += key_bytes + StoredBytes(value);
-  values.emplace_back(value);
+void GatheredSet::Add(ValueView value, document::Collation collation, int64_t* bytes) {
+  *bytes -= values.bytes();
+  values.Add(value, collation);
+  *bytes += values.bytes();
 }
 
 Value GatheredSet::Result() const {
   document::ArrayBuilder array;
-  for (const Value& value : values) array.Add(value);
+  for (size_t i = 0, offset = 0; i < values.size(); ++i) array.Add(values.Read(&offset));
   return {document::Type::kArray, array.Finish()};
 }
 
@@ -125,9 +131,11 @@ void GatheredRanking::Add(std::string key, ValueView value, int64_t* bytes) {
   std::ranges::push_heap(heap, std::less<>());
 }
 
-std::vector<GatheredRanking::Entry> GatheredRanking::Sorted() const {
-  std::vector<Entry> entries = heap;
-  std::ranges::sort(entries, std::less<>());
+std::vector<const GatheredRanking::Entry*> GatheredRanking::Sorted() const {
+  std::vector<const Entry*> entries;
+  entries.reserve(heap.size());
+  for (const Entry& entry : heap) entries.push_back(&entry);
+  std::ranges::sort(entries, [](const Entry* a, const Entry* b) { return *a < *b; });
   return entries;
 }
 

@@ -1,17 +1,21 @@
-// Internal: what accumulators gather for one group, by kind. Sums and averages are a document::NumberSum.
+// Internal: what accumulators gather for one group, by kind. Sums and averages are a WholeSum or a
+// document::NumberSum.
 //
 // `bytes` counts the memory that a value holds beyond the size of its struct.
 #pragma once
 
+#include <array>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "absl/container/flat_hash_set.h"
+#include "document/collation.h"
 #include "document/value.h"
+#include "query/distinct_values.h"
 
 namespace terrane::query {
 
@@ -28,10 +32,21 @@ struct GatheredDeviation {
 };
 
 // $min, $max, $first, $last.
-struct GatheredValue {
+class GatheredValue {
+ public:
   void Set(document::ValueView next, int64_t* bytes);
+  std::optional<document::ValueView> value() const {
+    if (!is_set_) return std::nullopt;
+    return document::ValueView(type_, {large_ != nullptr ? large_.get() : small_.data(), size_});
+  }
 
-  std::optional<document::Value> value;
+ private:
+  // Half the size of a document::Value.
+  std::unique_ptr<char[]> large_;
+  uint32_t size_ = 0;
+  document::Type type_ = document::Type::kNull;
+  bool is_set_ = false;
+  std::array<char, 10> small_{};
 };
 
 // $push, $firstN, $lastN.
@@ -50,12 +65,10 @@ struct GatheredList {
 
 // $addToSet.
 struct GatheredSet {
-  // Values with the same key count once.
-  void Add(std::string key, document::ValueView value, int64_t* bytes);
+  void Add(document::ValueView value, document::Collation collation, int64_t* bytes);
   document::Value Result() const;
 
-  absl::flat_hash_set<std::string> keys;
-  std::vector<document::Value> values;
+  DistinctValues values;
 };
 
 // $mergeObjects.
@@ -82,7 +95,7 @@ struct GatheredRanking {
   };
   void Add(std::string key, document::ValueView value, int64_t* bytes);
   // The least key first.
-  std::vector<Entry> Sorted() const;
+  std::vector<const Entry*> Sorted() const;
 
   const int64_t n;
   std::vector<Entry> heap;  // with the greatest entry in front

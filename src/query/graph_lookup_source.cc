@@ -29,6 +29,7 @@ constexpr int64_t kPartForGraph = 6;                // of the pipeline's memory 
 
 struct GraphPlan final : SourcePlan {
   std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source> input) const override;
+  document::FieldSet Needs(document::FieldSet later) const override { return later.Add(start); }
 
   std::string from;
   document::Expression start;
@@ -118,9 +119,7 @@ class GraphSource final : public Source {
     }
     for (const auto& match : found->second) Visit(*match, walk_.next.front().depth);
     walk_.next.pop_front();
-    if (walk_memory_.bytes() <= kMostResultsAtOnce) return true;
-    return absl::ResourceExhaustedError(
-        "finds more than 63 MiB for one document; set maxDepth or restrictSearchWithMatch");
+    return true;
   }
 
   void Visit(std::string_view match, int64_t depth) {

@@ -1,4 +1,4 @@
-// $group: a hash table from the encoded `_id` to what the accumulators have gathered. Groups keep the order in which
+// $group: a hash table from `_id` to what the accumulators have gathered. Groups keep the order in which
 // they began.
 //
 // Partial results are documents {g: `_id`, a: [a partial result for each accumulator]}.
@@ -11,12 +11,13 @@
 #include <utility>
 #include <vector>
 
-#include "absl/container/flat_hash_map.h"
 #include "common/status.h"
 #include "document/builder.h"
-#include "document/validate.h"
+#include "document/bytes.h"
+#include "document/projection/shared_document.h"
 #include "query/accumulator_state.h"
-#include "query/recent_groups.h"
+#include "query/distinct_values.h"
+#include "query/field_path.h"
 #include "query/sorter.h"
 #include "query/stage.h"
 
@@ -26,16 +27,13 @@ namespace {
 using document::Field;
 using document::Fields;
 using document::Type;
-using document::Value;
 using document::ValueView;
 
-struct GatheredGroup {
-  Value id;
-  std::vector<AccumulatorState> states;  // one for each accumulator
-};
-
-// About what a group needs beyond its key, its id and its states.
-constexpr int64_t kGroupOverhead = sizeof(GatheredGroup) + 64;
+int64_t BytesOfStates(const Group& group) {
+  int64_t bytes = 0;
+  for (const Accumulator& accumulator : group.accumulators) bytes += AccumulatorState(accumulator, 1).empty_bytes();
+  return bytes;
+}
 
 class GroupStage : public Stage {
  public:
@@ -45,45 +43,64 @@ class GroupStage : public Stage {
         group_(*step.As<Group>()),
         state_(state),
         id_evaluation_(state->evaluation.now_ms()),
-        held_(state),
+        bytes_of_states_(BytesOfStates(group_)),
+        ids_memory_(state),
+        states_memory_(state),
         spilled_(state, step.label) {}
 
   absl::Status Add(std::string_view document) override {
-    const int64_t before = held_.bytes();
-    TERRANE_RETURN_IF_ERROR(
-        Annotate(step_.mode == Step::Mode::kMerge ? MergePartial(document) : AddDocument(document), step_.label));
-    if (held_.bytes() <= before) return absl::OkStatus();
-    if (state_->ShouldSpill(held_.bytes())) TERRANE_RETURN_IF_ERROR(Spill());
+    const int64_t before = held();
+    const absl::Status status = step_.mode == Step::Mode::kMerge ? MergePartial(document) : AddDocument(document);
+    if (!status.ok()) return Annotate(status, step_.label);
+    if (held() <= before) return absl::OkStatus();
+    // Sorting groups costs much more than keeping them, so they may take half as much again as other stages.
+    if (state_->ShouldSpill(held() / 3 * 2)) TERRANE_RETURN_IF_ERROR(Spill());
     return state_->CheckMemory(step_.label);
   }
 
   absl::StatusOr<bool> Next() override {
     if (!next_->wants_more()) return false;
     if (spilled_.size() > 0) TERRANE_RETURN_IF_ERROR(LoadSpilledGroup());
-    index_.clear();
-    if (groups_.empty()) return false;
-    const std::string result = ResultOf(groups_.front());
-    // Arrays of documents can become too large, or nested too deeply for the stages that follow.
-    if (step_.mode != Step::Mode::kPartial) {
-      TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(result), step_.label));
+    if (ids_.size() == 0) return false;
+    const ValueView id = ids_.Read(&first_id_);
+    if (step_.mode == Step::Mode::kPartial) {
+      WritePartial(id);
+    } else {
+      WriteResult(id);
+      TERRANE_RETURN_IF_ERROR(Annotate(CheckLevels(result_), step_.label));
     }
-    TERRANE_RETURN_IF_ERROR(next_->Add(result));
-    held_.Add(-held_.bytes() / static_cast<int64_t>(groups_.size()));
-    groups_.pop_front();
+    DropFirstGroup();
+    TERRANE_RETURN_IF_ERROR(next_->Add(result_));
+    document::ReleaseIfLarge(&result_);
     return true;
   }
 
   bool wants_more() const override { return true; }
 
  private:
+  using States = std::deque<AccumulatorState>::iterator;
+
+  int64_t held() const { return ids_memory_.bytes() + states_memory_.bytes(); }
+
+  // Call it after the id is read.
+  void DropFirstGroup() {
+    for (size_t i = 0; i < group_.accumulators.size(); ++i) states_.pop_front();
+    states_memory_.Add(-states_memory_.bytes() / static_cast<int64_t>(ids_.size() - dropped_));
+    if (++dropped_ < ids_.size()) return;
+    ids_.Clear();
+    ids_memory_.Set(0);
+    first_id_ = dropped_ = 0;
+  }
+
   absl::Status Spill() {
-    index_.clear();
-    recent_ = RecentGroups();
-    for (; !groups_.empty(); groups_.pop_front()) {
-      held_.Add(-held_.bytes() / static_cast<int64_t>(groups_.size()));
-      TERRANE_RETURN_IF_ERROR(
-          spilled_.Add(state_->collation().EncodeKey(groups_.front().id), PartialOf(groups_.front())));
+    while (ids_.size() > 0) {
+      const ValueView id = ids_.Read(&first_id_);
+      std::string key = state_->collation().EncodeKey(id);
+      WritePartial(id);
+      DropFirstGroup();
+      TERRANE_RETURN_IF_ERROR(spilled_.Add(std::move(key), result_));
     }
+    document::ReleaseIfLarge(&result_);
     return spilled_.Spill();
   }
 
@@ -93,7 +110,8 @@ class GroupStage : public Stage {
       TERRANE_RETURN_IF_ERROR(Spill());
       TERRANE_ASSIGN_OR_RETURN(next_spilled_, spilled_.Next());
     }
-    while (next_spilled_ != nullptr && (groups_.empty() || next_spilled_->key == key_)) {
+    if (next_spilled_ != nullptr) loaded_key_ = next_spilled_->key;
+    while (next_spilled_ != nullptr && next_spilled_->key == loaded_key_) {
       TERRANE_RETURN_IF_ERROR(Annotate(MergePartial(next_spilled_->value), step_.label));
       TERRANE_RETURN_IF_ERROR(state_->CheckMemory(step_.label));
       TERRANE_ASSIGN_OR_RETURN(next_spilled_, spilled_.Next());
@@ -106,33 +124,22 @@ class GroupStage : public Stage {
     evaluation.Begin(document);
     absl::StatusOr<std::optional<ValueView>> id = group_.id.Evaluate(&evaluation);
     if (!id.ok()) return Annotate(id.status(), "field '_id'");
-    const ValueView group = id->value_or(ValueView());
-    AccumulatorState* states = recent_.Find(group);
-    if (states == nullptr) {
-      TERRANE_ASSIGN_OR_RETURN(states, FindOrAdd(group));
-      recent_.Remember(group, states, groups_.size());
-    }
-    // With many groups the states are rarely in the processor's cache. They come while the inputs are evaluated.
-    constexpr size_t kCacheLine = 64;
-    for (size_t i = 0; i < group_.accumulators.size() * sizeof(AccumulatorState); i += kCacheLine) {
-      __builtin_prefetch(reinterpret_cast<const char*>(states) + i, 1);
-    }
+    TERRANE_ASSIGN_OR_RETURN(States state, FindOrAdd(id->value_or(ValueView())));
     int64_t bytes = 0;
     std::optional<ValueView> value;
-    for (size_t i = 0; i < group_.accumulators.size(); ++i) {
-      const Accumulator& accumulator = group_.accumulators[i];
+    for (const Accumulator& accumulator : group_.accumulators) {
       if (accumulator.input && !accumulator.repeats_input) {
         absl::StatusOr<std::optional<ValueView>> input = accumulator.input->Evaluate(&evaluation);
         if (!input.ok()) return Annotate(input.status(), StrCat("field '", accumulator.field, "'"));
         value = *input;
       }
-      TERRANE_RETURN_IF_ERROR(states[i].Add(accumulator, value, document, state_->collation(), &bytes));
+      TERRANE_RETURN_IF_ERROR((state++)->Add(accumulator, value, document, state_->collation(), &bytes));
       if (bytes > state_->max_memory_bytes) {  // temporary files cannot divide a group
         return MakeStatus(absl::StatusCode::kResourceExhausted, "the pipeline needs more memory than its limit of ",
                           state_->max_memory_bytes, " bytes for one group");
       }
     }
-    held_.Add(bytes);
+    states_memory_.Add(bytes);
     return absl::OkStatus();
   }
 
@@ -140,33 +147,33 @@ class GroupStage : public Stage {
     const std::optional<ValueView> id = document::FindDirect(document, "g");
     const std::optional<ValueView> partials = document::FindDirect(document, "a");
     if (!id || !partials || partials->type() != Type::kArray) return DataLoss("a partial result is damaged");
-    TERRANE_ASSIGN_OR_RETURN(AccumulatorState* const states, FindOrAdd(*id));
+    TERRANE_ASSIGN_OR_RETURN(States state, FindOrAdd(*id));
     int64_t bytes = 0;
     size_t i = 0;
     for (const Field& partial : Fields(partials->AsDocument())) {
       if (i == group_.accumulators.size()) return DataLoss("a partial result is of another pipeline");
-      TERRANE_RETURN_IF_ERROR(states[i].Merge(group_.accumulators[i], partial.value, state_->collation(), &bytes));
+      TERRANE_RETURN_IF_ERROR((state++)->Merge(group_.accumulators[i], partial.value, state_->collation(), &bytes));
       ++i;
     }
     if (i != group_.accumulators.size()) return DataLoss("a partial result is of another pipeline");
-    held_.Add(bytes);
+    states_memory_.Add(bytes);
     return absl::OkStatus();
   }
 
-  // Returns the states of the group.
-  absl::StatusOr<AccumulatorState*> FindOrAdd(ValueView id) {
-    key_.clear();
-    state_->collation().AppendKey(id, &key_);
-    if (const auto found = index_.find(key_); found != index_.end()) return found->second;
-    GatheredGroup group{.id = Value(id), .states = {}};
-    group.states.reserve(group_.accumulators.size());
-    for (const Accumulator& accumulator : group_.accumulators) {
-      TERRANE_ASSIGN_OR_RETURN(const int64_t n, CountFor(accumulator, id));
-      group.states.emplace_back(accumulator, n);
+  // Returns the first state of the group.
+  absl::StatusOr<States> FindOrAdd(ValueView id) {
+    const size_t groups = ids_.size();
+    const size_t number = ids_.Add(id, state_->collation());
+    const size_t count = group_.accumulators.size();
+    if (number == groups) {
+      for (const Accumulator& accumulator : group_.accumulators) {
+        TERRANE_ASSIGN_OR_RETURN(const int64_t n, CountFor(accumulator, id));
+        states_.emplace_back(accumulator, n);
+      }
+      ids_memory_.Set(ids_.bytes());
+      states_memory_.Add(bytes_of_states_);
     }
-    held_.Add(kGroupOverhead +
-              static_cast<int64_t>(key_.size() + id.bytes().size() + group.states.size() * sizeof(AccumulatorState)));
-    return index_.emplace(key_, groups_.emplace_back(std::move(group)).states.data()).first->second;
+    return states_.begin() + static_cast<ptrdiff_t>(number * count);
   }
 
   // The value of `n` for a group. As in MongoDB it may depend on the fields of `_id`, but not on those of a document.
@@ -180,33 +187,53 @@ class GroupStage : public Stage {
     return count;
   }
 
-  static std::string PartialOf(const GatheredGroup& group) {
-    document::ArrayBuilder partials;
-    for (const AccumulatorState& state : group.states) partials.Add(state.Partial());
-    return document::Builder().Append("g", group.id).Append("a", partials).Finish();
+  void WriteField(std::string_view name, ValueView value) {
+    document::AppendElementHead(static_cast<uint8_t>(value.type()), name, &result_);
+    result_.append(value.bytes());
   }
 
-  std::string ResultOf(const GatheredGroup& group) const {
-    if (step_.mode == Step::Mode::kPartial) return PartialOf(group);
-    document::Builder out;
-    out.Append("_id", group.id);
-    for (size_t i = 0; i < group.states.size(); ++i) {
-      out.Append(group_.accumulators[i].field, group.states[i].Result(group_.accumulators[i]));
+  // Both set result_ for the first group.
+  void WritePartial(ValueView id) {
+    result_.clear();
+    document::OpenDocument(&result_);
+    WriteField("g", id);
+    WriteField("a", {Type::kArray, ""});
+    const size_t partials = document::OpenDocument(&result_);
+    for (size_t i = 0; i < group_.accumulators.size(); ++i) {
+      const size_t head = result_.size();
+      WriteField(std::to_string(i), {});
+      const Type type = states_[i].AppendPartial(&result_);
+      result_[head] = static_cast<char>(type);
     }
-    return out.Finish();
+    document::CloseDocument(partials, &result_);
+    document::CloseDocument(0, &result_);
+  }
+
+  void WriteResult(ValueView id) {
+    result_.clear();
+    document::OpenDocument(&result_);
+    WriteField("_id", id);
+    for (size_t i = 0; i < group_.accumulators.size(); ++i)
+      WriteField(group_.accumulators[i].field, states_[i].Result(group_.accumulators[i]));
+    document::CloseDocument(0, &result_);
   }
 
   const Step& step_;
   const Group& group_;
   RunState* const state_;
   document::Evaluation id_evaluation_;
-  std::string key_;  // of the document at hand
-  std::deque<GatheredGroup> groups_;
-  absl::flat_hash_map<std::string, AccumulatorState*> index_;  // until Next
-  RecentGroups recent_;                                        // the same
-  HeldMemory held_;
+  const int64_t bytes_of_states_;  // of a new group
+  DistinctValues ids_;
+  std::deque<AccumulatorState> states_;  // for each group, one for each accumulator
+  // Groups leave in their order, and no new one comes until all have left.
+  size_t dropped_ = 0;
+  size_t first_id_ = 0;  // its offset
+  HeldMemory ids_memory_;
+  HeldMemory states_memory_;
+  std::string result_;
   Sorter spilled_;
   bool is_loading_ = false;
+  std::string loaded_key_;
   const Sorter::Entry* next_spilled_ = nullptr;
 };
 

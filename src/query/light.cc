@@ -31,7 +31,7 @@ bool IsLight(const Pipeline& pipeline) {
   for (const Step& step : pipeline.steps()) {
     bytes += step.operand.view().bytes().size();
     unwinds += step.As<Unwind>() != nullptr ? 1 : 0;
-    if (bytes > kMostLightBytes || step.source() != nullptr || step.As<std::shared_ptr<const StagePlan>>() != nullptr ||
+    if (bytes > kMostLightBytes || step.source() != nullptr || step.stage() != nullptr ||
         !HasOnlyLightOperators(step.operand.view()))
       return false;
   }

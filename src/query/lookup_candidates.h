@@ -15,8 +15,8 @@ namespace terrane::query {
 
 class LookupCandidates {
  public:
-  // `key_path` is that of the plan.
-  LookupCandidates(std::string_view key_path, RunState* state);
+  // `keys` are those of the plan.
+  LookupCandidates(const std::vector<LookupKey>& keys, RunState* state);
 
   void Add(std::string document);
   int64_t bytes() const { return held_.bytes(); }
@@ -25,13 +25,22 @@ class LookupCandidates {
   std::vector<std::string_view> For(const LookupSearch& search) const;
 
  private:
-  void AddKey(document::ValueView key);
+  using Places = std::vector<size_t>;  // in documents_, ascending
+  struct Table {
+    std::string_view path;  // empty: it is not used
+    absl::flat_hash_map<std::string, Places> by_value;
+  };
 
-  const std::string_view key_path_;  // empty: there is no table
+  // Both are for the last document.
+  void AddTo(Table* table);
+  void AddValue(document::ValueView value, Table* table);
+  // The documents that may have one of the values. The result may lie in `joined`.
+  const Places& PlacesOf(const Table& table, const std::vector<document::Value>& values, Places* joined) const;
+
   const document::Collation collation_;
   HeldMemory held_;
   std::deque<std::string> documents_;
-  absl::flat_hash_map<std::string, std::vector<size_t>> by_key_;
+  std::vector<Table> tables_;  // one for each key
 };
 
 }  // namespace terrane::query

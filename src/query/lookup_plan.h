@@ -20,35 +20,50 @@ namespace terrane::query {
 // The filter for documents that have one of the keys at the path.
 std::string FilterOfKeys(std::string_view path, const std::vector<document::Value>& keys);
 
+// A field of the other collection that each match has in common with the document.
+struct LookupKey {
+  std::string path;
+  // What a $match compares it with, from the variables. nullopt: it is foreignField.
+  std::optional<document::Expression> value;
+  bool is_list = false;  // that comparison is $in
+};
+
+// For each key of a plan: a matching document has one of these at its path. nullopt: it may have any.
+using KeyValues = std::vector<std::optional<std::vector<document::Value>>>;
+
 struct LookupSearch {
-  // A matching document has one of these at LookupPlan::key_path. nullopt: any document may match.
-  std::optional<std::vector<document::Value>> keys;
+  KeyValues keys;
   // The variables as an object. Empty if the pipeline uses none.
   std::string variables;
 };
 
 struct LookupPlan final : SourcePlan {
   std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source> input) const override;
+  document::FieldSet Needs(document::FieldSet later) const override;
 
   absl::StatusOr<LookupSearch> SearchFor(std::string_view document, document::Evaluation* evaluation) const;
-  // The pipeline whose results are joined.
-  absl::StatusOr<Pipeline> PipelineFor(const LookupSearch& search) const;
-  // A pipeline that gives all documents which searches for these keys need. nullopt: those that any search needs.
-  absl::StatusOr<Pipeline> CandidatesFor(const std::optional<std::vector<document::Value>>& keys,
-                                         std::optional<int64_t> limit) const;
+  // The pipeline whose results are joined, over the collection or over the candidates.
+  absl::StatusOr<Pipeline> OverCollection(const LookupSearch& search) const;
+  absl::StatusOr<Pipeline> OverCandidates(const LookupSearch& search) const;
+  // A pipeline that gives all documents which searches for these values need. `values` may be empty.
+  absl::StatusOr<Pipeline> CandidatesFor(const KeyValues& values, std::optional<int64_t> limit) const;
+  // Whether all searches have the same candidates.
+  bool has_fixed_candidates() const { return keys.empty() || common; }
   // Whether the shards may send far fewer documents for a search than it has candidates.
   bool IsSelective() const;
 
   std::string from;
-  std::string local_path;  // empty: there is no localField
-  // foreignField, or a path that the first $match compares with a variable. Empty: searches have no keys.
-  std::string key_path;
-  std::optional<document::Expression> key;  // for such a $match: what the path is compared with, from the variables
-  bool key_is_list = false;                 // that comparison is $in
-  std::optional<Let> let;                   // set if the pipeline uses variables
+  std::string local_path;  // empty: there is no localField. Otherwise the first key is foreignField
+  std::vector<LookupKey> keys;
+  std::optional<Let> let;  // set if the pipeline uses variables
   std::string stages_bson;
-  Pipeline pipeline;       // with `let`, it can be inspected but not run
-  bool is_random = false;  // equal searches can have different results
+  Pipeline pipeline;  // with `let`, it can be inspected but not run
+  // The first stages, if they use no variable and do more than filter. Then their results are the candidates, to which the
+  // keys refer.
+  std::optional<Pipeline> common;
+  std::string stages_over_candidates;
+  document::FieldSet fields_of_candidates = document::FieldSet::All();  // that the searches need
+  bool is_random = false;                                               // equal searches can have different results
   int64_t now_ms = 0;
 };
 

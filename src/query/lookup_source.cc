@@ -5,7 +5,9 @@
 // the candidates take too much memory, each search of the batch goes to the shards, and later batches are smaller.
 //
 // A selective search can be much cheaper than its candidates, if an index serves it. So the stage reads only as many of
-// them as the searches would cost. If a search then proves slow, it tries the candidates again.
+// them as the searches would cost. If the shards then examine much for each search, it tries the candidates again.
+//
+// If the first stages use no variable, their results are the candidates of all searches.
 #include <algorithm>
 #include <deque>
 #include <memory>
@@ -23,7 +25,6 @@
 #include "query/field_path.h"
 #include "query/lookup_candidates.h"
 #include "query/lookup_plan.h"
-#include "query/run.h"
 
 namespace terrane::query {
 namespace {
@@ -34,11 +35,12 @@ constexpr int64_t kLookupBatchDocuments = 1000;
 constexpr int64_t kLookupBatchBytes = 1 << 20;
 // Parts of the pipeline's memory limit.
 constexpr int64_t kPartForCandidates = 6;
+constexpr int64_t kPartForCommonResults = 2;
 constexpr int64_t kPartForKnownResults = 25;
 // Costs, in candidates that come from the shards.
 constexpr int64_t kCostOfIndexedSearch = 30;
-constexpr std::chrono::microseconds kTimeOfCandidate{5};
-constexpr int64_t kTestsForOneCandidate = 20;  // in memory
+constexpr int64_t kExaminedForOneCandidate = 5;  // on the shards
+constexpr int64_t kTestsForOneCandidate = 20;    // in memory
 
 class LookupSource final : public Source {
  public:
@@ -90,8 +92,8 @@ class LookupSource final : public Source {
   absl::Status AddToBatch(std::string document) {
     TERRANE_ASSIGN_OR_RETURN(LookupSearch search, plan_.SearchFor(document, &state_.run.evaluation));
     std::string signature = search.variables;
-    if (search.keys) {
-      for (const Value& key : *search.keys) document::AppendKey(key, &signature);
+    if (!plan_.local_path.empty()) {
+      for (const Value& key : *search.keys.front()) document::AppendKey(key, &signature);
     }
     batch_memory_.Add(static_cast<int64_t>(sizeof(Waiting) + document.size() + 2 * signature.size()));
     batch_.push_back({std::move(document), std::move(search), std::move(signature)});
@@ -100,14 +102,19 @@ class LookupSource final : public Source {
 
   absl::Status AskForCandidates() {
     if (plan_.pipeline.ranked_filter() != nullptr) return absl::OkStatus();
-    const bool searches_differ = plan_.let || !plan_.key_path.empty();
-    if (!searches_differ || plan_.pipeline.makes_documents() || candidates_ || prefers_searches_ || batch_.size() < 2)
+    const bool searches_differ = plan_.let || !plan_.keys.empty();
+    if (!searches_differ || (plan_.pipeline.makes_documents() && !plan_.common) || candidates_ || prefers_searches_ ||
+        batch_.size() < 2)
       return absl::OkStatus();
-    std::optional<std::vector<Value>> keys;
-    if (!plan_.key_path.empty()) keys = KeysOfBatch();
-    if (plan_.IsSelective() && state_.host != nullptr) candidates_left_ = CostOfSearches();
-    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.CandidatesFor(keys, candidates_left_));
-    candidates_.emplace(plan_.key_path, &state_.run);
+    KeyValues values;
+    if (!plan_.has_fixed_candidates()) {
+      ChooseKeys();
+      if (chosen_keys_.empty()) return absl::OkStatus();
+      values = ValuesOfBatch();
+    }
+    if (plan_.IsSelective() && !plan_.common && state_.host != nullptr) candidates_left_ = CostOfSearches();
+    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.CandidatesFor(values, candidates_left_));
+    candidates_.emplace(plan_.keys, &state_.run);
     coming_candidates_ = OpenPipeline(pipeline, plan_.from, &state_);
     return absl::OkStatus();
   }
@@ -117,12 +124,12 @@ class LookupSource final : public Source {
     for (const Waiting& one : batch_) different.insert(one.signature);
     const int64_t searches = std::ssize(different);
     // Without keys, each search tests all candidates.
-    return cost_of_search_ * (plan_.key_path.empty() ? std::min(searches, kTestsForOneCandidate) : searches);
+    return cost_of_search_ * (plan_.keys.empty() ? std::min(searches, kTestsForOneCandidate) : searches);
   }
 
   absl::Status LearnCostOfSearch() {
-    const int64_t cost = (state_.host->Now() - search_began_) / kTimeOfCandidate;
-    // One slow search may have been bad luck.
+    const int64_t cost = (state_.host->Examined() - examined_before_) / kExaminedForOneCandidate;
+    // One costly search may be an exception.
     const int64_t usual = std::min(cost, std::exchange(last_cost_, cost));
     if (usual < 8 * cost_of_search_) return absl::OkStatus();
     cost_of_search_ = usual;
@@ -130,16 +137,36 @@ class LookupSource final : public Source {
     return AskForCandidates();
   }
 
-  std::vector<Value> KeysOfBatch() const {
-    std::vector<Value> keys;
-    absl::flat_hash_set<std::string> seen;
-    for (const Waiting& one : batch_) {
-      if (!one.search.keys) continue;
-      for (const Value& key : *one.search.keys) {
-        if (seen.insert(document::EncodeKey(key)).second) keys.push_back(key);
+  // Takes the keys for which the most searches of the batch have values.
+  void ChooseKeys() {
+    chosen_keys_.clear();
+    ptrdiff_t most = 1;
+    for (size_t key = 0; key < plan_.keys.size(); ++key) {
+      const auto count =
+          std::ranges::count_if(batch_, [key](const Waiting& one) { return one.search.keys[key].has_value(); });
+      if (count > most) chosen_keys_.clear();
+      if (count >= most) chosen_keys_.push_back(key);
+      most = std::max(most, count);
+    }
+  }
+
+  bool HasChosenKeys(const LookupSearch& search) const {
+    return std::ranges::all_of(chosen_keys_, [&search](size_t key) { return search.keys[key].has_value(); });
+  }
+
+  KeyValues ValuesOfBatch() const {
+    KeyValues values(plan_.keys.size());
+    for (const size_t key : chosen_keys_) {
+      std::vector<Value>& different = values[key].emplace();
+      absl::flat_hash_set<std::string> seen;
+      for (const Waiting& one : batch_) {
+        if (!HasChosenKeys(one.search)) continue;
+        for (const Value& value : *one.search.keys[key]) {
+          if (seen.insert(document::EncodeKey(value)).second) different.push_back(value);
+        }
       }
     }
-    return keys;
+    return values;
   }
 
   absl::StatusOr<bool> ReadCandidates() {
@@ -156,9 +183,10 @@ class LookupSource final : public Source {
       }
       candidates_->Add(std::move(document));
       const bool others_need_room = run.memory_bytes > run.max_memory_bytes - run.max_memory_bytes / 4;
-      if (candidates_->bytes() <= run.max_memory_bytes / kPartForCandidates && !others_need_room) continue;
+      const int64_t most = run.max_memory_bytes / (plan_.common ? kPartForCommonResults : kPartForCandidates);
+      if (candidates_->bytes() <= most && !others_need_room) continue;
       candidates_.reset();
-      batch_limit_ = plan_.key_path.empty() ? 1 : std::max<int64_t>(static_cast<int64_t>(batch_.size()) / 4, 1);
+      batch_limit_ = plan_.has_fixed_candidates() ? 1 : std::max<int64_t>(static_cast<int64_t>(batch_.size()) / 4, 1);
       break;
     }
     coming_candidates_.reset();
@@ -191,7 +219,7 @@ class LookupSource final : public Source {
     if (batch_.empty()) {
       is_gathering_ = true;
       batch_memory_.Set(0);
-      if (!plan_.key_path.empty()) candidates_.reset();
+      if (!plan_.has_fixed_candidates()) candidates_.reset();
     }
     TERRANE_RETURN_IF_ERROR(CheckLevels(*document));
     return true;
@@ -200,9 +228,10 @@ class LookupSource final : public Source {
   // Adds the results of the search to known_, or sets part_ to some of them.
   absl::StatusOr<bool> Search(const Waiting& one) {
     if (coming_results_ == nullptr) {
-      TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, plan_.PipelineFor(one.search));
-      if (prefers_searches_) search_began_ = state_.host->Now();
-      const bool is_covered = candidates_ && (one.search.keys || plan_.key_path.empty());
+      const bool is_covered = candidates_ && HasChosenKeys(one.search);
+      TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline,
+                               is_covered ? plan_.OverCandidates(one.search) : plan_.OverCollection(one.search));
+      if (prefers_searches_) examined_before_ = state_.host->Examined();
       coming_results_ = is_covered ? PipeThrough(pipeline, SourceOf(candidates_->For(one.search)), &state_)
                                    : OpenPipeline(pipeline, plan_.from, &state_);
     }
@@ -219,9 +248,6 @@ class LookupSource final : public Source {
       }
       results_.AddDocument(result);
       results_memory_.Add(static_cast<int64_t>(result.size()));
-      if (results_memory_.bytes() > kMostResultsAtOnce)
-        return absl::ResourceExhaustedError(
-            "finds more than 63 MiB for one document; filter or project in its pipeline");
       TERRANE_RETURN_IF_ERROR(state_.run.CheckMemory("the matches of one document"));
     }
     coming_results_.reset();
@@ -242,12 +268,13 @@ class LookupSource final : public Source {
   std::deque<Waiting> batch_;
   HeldMemory batch_memory_;
   std::optional<LookupCandidates> candidates_;
+  std::vector<size_t> chosen_keys_;  // by which they were read
   std::unique_ptr<Source> coming_candidates_;
   std::optional<int64_t> candidates_left_;  // until the searches would have been cheaper
   bool prefers_searches_ = false;
   int64_t cost_of_search_ = kCostOfIndexedSearch;
   int64_t last_cost_ = 0;
-  std::chrono::nanoseconds search_began_{0};
+  int64_t examined_before_ = 0;  // the search at hand
   // Of the first document of the batch.
   std::unique_ptr<Source> coming_results_;
   document::ArrayBuilder results_;

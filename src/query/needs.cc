@@ -1,7 +1,8 @@
 #include "query/needs.h"
 
 #include <algorithm>
-#include <set>
+#include <utility>
+#include <vector>
 
 #include "common/status.h"
 #include "document/builder.h"
@@ -32,72 +33,42 @@ bool AddsOne(const Accumulator& accumulator) {
   return value.type() == Type::kInt32 && value.AsInt32() == 1;
 }
 
+bool IsOfSample(const Step& step) {
+  return step.label.ends_with(", $sample");
+}
+
 ValueView IdOfGroup(const Step& step) {
   return document::FindDirect(step.operand.view().AsDocument(), "_id").value_or(ValueView());
 }
 
-// Collects top-level fields. Each function returns false if all may be read.
-class ReadFields {
- public:
-  bool Add(const document::Expression& expression) {
-    const std::optional<std::vector<std::string>>& fields = expression.fields();
-    if (fields) names_.insert(fields->begin(), fields->end());
-    return fields.has_value();
+// Both return false if all fields may be read.
+bool AddFieldsOfComputed(ValueView value, document::FieldSet* fields) {
+  if (value.type() == Type::kDocument) {
+    const auto first = Fields(value.AsDocument()).begin();
+    if (first == std::default_sentinel || !first->name.starts_with('$') || first->name == "$slice") return false;
   }
+  const absl::StatusOr<document::Expression> expression = document::Expression::Parse(value);
+  return expression.ok() && !fields->Add(*expression).is_all();
+}
 
-  bool Add(const document::SortOrder& order) {
-    for (const document::SortOrder::Part& part : order.parts()) AddPath(part.path);
-    return true;
-  }
-
-  bool Add(const Group& group) {
-    return Add(group.id) && std::ranges::all_of(group.accumulators, [this](const Accumulator& one) {
-             return (!one.input || Add(*one.input)) && (!one.order || Add(*one.order));
-           });
-  }
-
-  bool AddProjection(std::string_view projection) {
-    bool includes = false;
-    for (const Field& field : Fields(projection)) {
-      const bool is_flag = field.value.type() == Type::kBool || field.value.IsNumber();
-      if (is_flag && !document::IsTrue(field.value)) {
-        if (field.name == "_id") continue;
-        return false;
-      }
-      if (field.value.IsContainer() && document::FindDirect(field.value.AsDocument(), "$meta")) {
-        AddPath(document::kMetaField);  // alone, it keeps all fields
-        continue;
-      }
-      if (field.name.find('$') != field.name.npos || (!is_flag && !AddComputed(field.value))) return false;
-      AddPath(field.name);
-      includes = true;
+bool AddFieldsOfProjection(std::string_view projection, document::FieldSet* fields) {
+  bool includes = false;
+  for (const Field& field : Fields(projection)) {
+    const bool is_flag = field.value.type() == Type::kBool || field.value.IsNumber();
+    if (is_flag && !document::IsTrue(field.value)) {
+      if (field.name == "_id") continue;
+      return false;
     }
-    return includes;
-  }
-
-  std::string Projection() const {
-    Builder projection;
-    for (const std::string& name : names_) {
-      if (name.empty() || name.find_first_of(std::string_view("$.\0", 3)) != name.npos) return "";
-      projection.Append(name, 1);
+    if (field.value.IsContainer() && document::FindDirect(field.value.AsDocument(), "$meta")) {
+      fields->AddPath(document::kMetaField);  // alone, it keeps all fields
+      continue;
     }
-    return projection.Finish();
+    if (field.name.ends_with('$') || (!is_flag && !AddFieldsOfComputed(field.value, fields))) return false;
+    fields->AddPath(field.name);
+    includes = true;
   }
-
-  void AddPath(std::string_view path) { names_.emplace(path.substr(0, path.find('.'))); }
-
- private:
-  bool AddComputed(ValueView value) {
-    if (value.type() == Type::kDocument) {
-      const auto first = Fields(value.AsDocument()).begin();
-      if (first == std::default_sentinel || !first->name.starts_with('$') || first->name == "$slice") return false;
-    }
-    const absl::StatusOr<document::Expression> expression = document::Expression::Parse(value);
-    return expression.ok() && Add(*expression);
-  }
-
-  std::set<std::string> names_ = {"_id"};
-};
+  return includes;
+}
 
 }  // namespace
 
@@ -126,7 +97,11 @@ FirstMatches FirstMatchesOf(const Pipeline& pipeline) {
 std::string FieldOfFirsts(const Step& step) {
   const auto takes_first = [](const Accumulator& one) { return one.op == Accumulator::Operator::kFirst; };
   const auto* const group = step.As<Group>();
-  if (group == nullptr || !std::ranges::all_of(group->accumulators, takes_first)) return "";
+  return group != nullptr && std::ranges::all_of(group->accumulators, takes_first) ? FieldOfGroups(step) : "";
+}
+
+std::string FieldOfGroups(const Step& step) {
+  if (step.As<Group>() == nullptr) return "";
   const ValueView id = IdOfGroup(step);
   return std::string(id.type() == Type::kString && id.AsString().starts_with('$') ? id.AsString().substr(1) : "");
 }
@@ -140,7 +115,7 @@ Needs NeedsOf(const Pipeline& part) {
   needs.streams =
       group == nullptr && std::ranges::none_of(rest, [](const Step& step) { return step.As<Sort>() != nullptr; });
   needs.limit = NeededDocuments(rest).value_or(0);
-  if (part.steps().size() == 2 && last.label.ends_with(", $sample")) needs.sample = last.needed.value_or(0);
+  if (part.steps().size() == 2 && IsOfSample(last)) needs.sample = last.needed.value_or(0);
   if (group == nullptr) return needs;
   needs.ignores_order = std::ranges::all_of(group->accumulators, IgnoresOrder);
   if (rest.size() > 1) return needs;
@@ -163,25 +138,35 @@ absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count) {
 }
 
 std::string ProjectionFor(std::span<const Step> steps, bool keeps_meta) {
-  ReadFields fields;
-  for (const Step& step : steps) {
-    if (const auto* group = step.As<Group>())
-      return step.mode == Step::Mode::kWhole && fields.Add(*group) ? fields.Projection() : "";
-    if (step.name == "$project" && keeps_meta) fields.AddPath(document::kMetaField);
-    if (step.name == "$project")
-      return fields.AddProjection(step.operand.view().AsDocument()) ? fields.Projection() : "";
-    if (const auto* sort = step.As<Sort>()) {
-      fields.Add(sort->order);
-    } else if (step.As<Skip>() == nullptr && step.As<Limit>() == nullptr) {
-      break;
-    }
+  // A shard knows a $sample by its steps, so none may be added.
+  if (steps.empty() || IsOfSample(steps.front())) return "";
+  document::FieldSet fields = FieldsNeededBy(steps);
+  return ProjectionFor(keeps_meta ? fields.AddPath(document::kMetaField) : fields);
+}
+
+std::string ProjectionFor(const document::FieldSet& fields) {
+  if (fields.is_all()) return "";
+  Builder projection;
+  // Alone, {_id: 0} would keep all other fields.
+  if (!fields.Has("_id")) projection.Append("_id", fields.names().empty() ? 1 : 0);
+  for (const std::string& name : fields.names()) {
+    if (name.empty() || name.starts_with('$') || name.find('\0') != name.npos) return "";
+    projection.Append(name, 1);
   }
-  return "";
+  return projection.Finish();
 }
 
 std::string ProjectionFor(std::string_view projection) {
-  ReadFields fields;
-  return fields.AddProjection(projection) ? fields.Projection() : "";
+  document::FieldSet fields;
+  return AddFieldsOfProjection(projection, &fields) ? ProjectionFor(fields.AddPath("_id")) : "";
+}
+
+Pipeline WithOnly(const document::FieldSet& fields, const Pipeline& pipeline) {
+  const std::string projection = ProjectionFor(fields);
+  if (projection.empty()) return pipeline;
+  std::vector<Step> steps = pipeline.steps();
+  steps.push_back(Step::Parse("projection", "$project", Value::Document(projection), pipeline.now_ms()).value());
+  return pipeline.WithSteps(std::move(steps));
 }
 
 }  // namespace terrane::query

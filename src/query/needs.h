@@ -6,6 +6,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "document/projection/field_set.h"
 #include "query/pipeline.h"
 
 namespace terrane::query {
@@ -32,6 +33,8 @@ Needs NeedsOf(const Pipeline& part);
 
 // For a $group by one field that needs only the first document of each group: that field. Otherwise empty.
 std::string FieldOfFirsts(const Step& step);
+// The same for any accumulators.
+std::string FieldOfGroups(const Step& step);
 
 // For a part that counts: gives for one empty document what the part gives for `count` matches.
 absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count);
@@ -39,7 +42,12 @@ absl::StatusOr<Pipeline> WithCount(const Pipeline& part, int64_t count);
 // A projection that keeps the top-level fields which these steps read, and the score or distance if the documents carry one.
 // Empty: they may read all.
 std::string ProjectionFor(std::span<const Step> steps, bool keeps_meta);
-// The same for the projection of a find.
+// The same for given fields.
+std::string ProjectionFor(const document::FieldSet& fields);
+// The same for the projection of a find. It always keeps `_id`.
 std::string ProjectionFor(std::string_view projection);
+
+// The pipeline with such a projection at its end, if there is one.
+Pipeline WithOnly(const document::FieldSet& fields, const Pipeline& pipeline);
 
 }  // namespace terrane::query

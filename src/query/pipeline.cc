@@ -348,7 +348,9 @@ absl::StatusOr<Pipeline> Pipeline::FromBson(std::string_view bson) {
       TERRANE_ASSIGN_OR_RETURN(Step step, ReadStep(field.value.AsDocument(), now_ms));
       steps.push_back(std::move(step));
     }
-    return Pipeline(std::move(steps), now_ms, collation);
+    Pipeline part(std::move(steps), now_ms, collation);
+    part.is_for_shards_ = true;
+    return part;
   });
 }
 

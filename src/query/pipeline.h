@@ -81,6 +81,8 @@ class Pipeline {
   std::string ToBson() const;
   // kFailedPrecondition: the message is for newer servers. kInvalidArgument: it is none.
   static absl::StatusOr<Pipeline> FromBson(std::string_view bson);
+  // Whether it comes from FromBson. Then its results are not those of the request yet.
+  bool is_for_shards() const { return is_for_shards_; }
 
   // "$match", "$group".
   std::vector<std::string> StepNames() const;
@@ -96,6 +98,7 @@ class Pipeline {
   std::shared_ptr<const std::vector<Step>> steps_;
   int64_t now_ms_;
   document::Collation collation_;  // the filters of steps_ name it too
+  bool is_for_shards_ = false;
 };
 
 struct Pipeline::Split {

@@ -1,6 +1,8 @@
 #include "query/rewrite.h"
 
 #include <algorithm>
+#include <functional>
+#include <map>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -9,9 +11,12 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/filter/expression_errors.h"
+#include "document/search/ranked_filter.h"
 #include "document/validate.h"
+#include "query/failing_filter.h"
 #include "query/passed_filter.h"
 #include "query/source.h"
+#include "query/variables.h"
 
 namespace terrane::query {
 namespace {
@@ -83,6 +88,10 @@ bool AddConditions(const std::string& label, std::string_view filter, size_t mos
 bool IsZero(ValueView value) {
   if (value.type() == Type::kBool) return !value.AsBool();
   return value.IsNumber() && Equal(value, Value::Int32(0));
+}
+
+bool IsFilter(const Step& step) {
+  return step.As<document::Filter>() != nullptr;
 }
 
 bool IsJoin(const Step& step) {
@@ -285,10 +294,118 @@ absl::Status MoveMatches(int64_t now_ms, std::vector<Step>* steps) {
   return absl::OkStatus();
 }
 
+// The parts of a $match with $expr, in the order in which they are checked. Empty: it must stay as it is.
+std::vector<Condition> PartsOfExpressions(const Step& step, size_t most, int64_t now_ms) {
+  const std::string_view filter = step.operand.view().AsDocument();
+  std::vector<Condition> parts;
+  if (document::FindDirect(filter, document::kCollationOperator) ||
+      document::FilterHas(filter, document::kExprErrorsOperator) ||
+      !AddConditions(step.label, WithSeparateExpressions(filter), most, &parts))
+    return {};
+  for (Condition& part : parts) {
+    const absl::StatusOr<document::Filter> parsed = document::Filter::Parse(part.filter, now_ms);
+    if (!parsed.ok()) return {};
+    document::FieldSet fields;
+    part.fields.reset();
+    if (fields.Add(*parsed).is_all() || fields.names().size() > kMaxConditionFields) continue;
+    std::erase(part.fields.emplace(fields.names()), kUnknownVariables);
+  }
+  return parts;
+}
+
+// Steps with what they leave untouched, while conditions with $expr are put between them.
+class PlacedSteps {
+ public:
+  void Append(Step step) { Insert(steps_.size(), std::move(step)); }
+  std::vector<Step> Take() { return std::move(steps_); }
+
+  // Appends the match, or puts its parts where they belong. `ends_early`: a $limit follows.
+  absl::Status Place(Step match, std::vector<Condition> parts, bool ends_early, int64_t now_ms) {
+    std::map<size_t, std::vector<Condition>, std::greater<>> by_place;
+    for (Condition& part : parts) {
+      size_t place = FirstPlace(part, ends_early);
+      // The earlier parts protect it from documents for which it fails.
+      if (!by_place.empty() && CanFail(part.filter)) place = std::max(place, by_place.begin()->first);
+      by_place[place].push_back(std::move(part));
+    }
+    if (by_place.empty() || by_place.rbegin()->first == steps_.size()) {
+      Append(std::move(match));
+      return absl::OkStatus();
+    }
+    for (const auto& [place, conditions] : by_place) {
+      std::vector<Step> matches;
+      TERRANE_RETURN_IF_ERROR(AppendMatches(conditions, now_ms, &matches));
+      for (size_t i = 0; i < matches.size(); ++i) Insert(place + i, std::move(matches[i]));
+    }
+    return absl::OkStatus();
+  }
+
+ private:
+  void Insert(size_t place, Step step) {
+    untouched_.emplace(untouched_.begin() + static_cast<ptrdiff_t>(place), step);
+    steps_.insert(steps_.begin() + static_cast<ptrdiff_t>(place), std::move(step));
+  }
+
+  size_t FirstPlace(const Condition& condition, bool ends_early) const {
+    const bool can_fail = CanFail(condition.filter);
+    // A condition that joins $text or $near could not report its errors.
+    const auto* const first = steps_.front().As<document::Filter>();
+    const bool is_ranked = first != nullptr && document::RankingOf(*first) != nullptr;
+    size_t place = steps_.size();
+    for (; place > 0 && untouched_[place - 1].Allows(condition); --place) {
+      const Step& step = steps_[place - 1];
+      const bool passes_all =
+          step.As<document::Transform>() != nullptr || IsJoin(step) || (step.As<Sort>() != nullptr && !ends_early);
+      if (can_fail && (!passes_all || is_ranked)) break;
+    }
+    while (place < steps_.size() && IsFilter(steps_[place])) ++place;
+    return place;
+  }
+
+  std::vector<Step> steps_;
+  std::vector<Untouched> untouched_;
+};
+
+// After MoveMatches, so that the other conditions are where they protect these.
+absl::Status MoveExpressions(int64_t now_ms, std::vector<Step>* steps) {
+  const auto has_expressions = [](const Step& step) { return IsFilter(step) && !step.IsPlainMatch(); };
+  const auto first_other = std::ranges::find_if_not(*steps, IsFilter);
+  if (std::none_of(first_other, steps->end(), has_expressions)) return absl::OkStatus();
+  PlacedSteps placed;
+  size_t left = kMaxConditions;
+  for (auto step = steps->begin(); step != steps->end(); ++step) {
+    if (step < first_other || !has_expressions(*step)) {
+      placed.Append(std::move(*step));
+      continue;
+    }
+    std::vector<Condition> parts = PartsOfExpressions(*step, left, now_ms);
+    left -= parts.size();
+    const bool ends_early = std::any_of(step, steps->end(), [](const Step& one) { return one.As<Limit>() != nullptr; });
+    TERRANE_RETURN_IF_ERROR(placed.Place(std::move(*step), std::move(parts), ends_early, now_ms));
+  }
+  *steps = placed.Take();
+  return absl::OkStatus();
+}
+
+// So a $project before $count does not keep the shards from counting.
+void DropUnreadSelections(std::vector<Step>* steps) {
+  document::FieldSet later = document::FieldSet::All();
+  for (auto step = steps->end(); step != steps->begin();) {
+    const auto* const transform = (--step)->As<document::Transform>();
+    if (transform != nullptr && !transform->computes() && !later.is_all() && later.names().empty()) {
+      step = steps->erase(step);
+    } else {
+      later = step->Needs(std::move(later));
+    }
+  }
+}
+
 }  // namespace
 
 absl::Status Rewrite(int64_t now_ms, std::vector<Step>* steps) {
   TERRANE_RETURN_IF_ERROR(MoveMatches(now_ms, steps));
+  TERRANE_RETURN_IF_ERROR(MoveExpressions(now_ms, steps));
+  DropUnreadSelections(steps);
   MoveSorts(*steps);
   for (size_t i = 0; i < steps->size(); ++i) {
     Step& step = (*steps)[i];

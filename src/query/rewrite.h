@@ -2,8 +2,9 @@
 //
 // - The conditions of a $match move before stages that leave their fields as they are: $sort, $unwind, $project,
 //   $addFields, $set, $unset and $lookup. Conditions that meet at a place become one $match.
-//   One with $expr stays, because it can fail for documents that another $match drops before.
 // - They also pass renamed fields and the key of a $group, and enter a $unionWith or an unwound $lookup (passed_filter.h).
+// - Those with $expr move too, but not to where they could fail for more documents (failing_filter.h).
+// - A step that only selects fields goes if no later one reads any.
 // - A $sort moves before a $lookup whose array it does not read.
 // - A $sort or $lookup learns how many documents the stages after it need.
 #pragma once

@@ -1,5 +1,6 @@
 #include "query/run.h"
 
+#include <span>
 #include <string>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "document/work_meter.h"
 #include "query/needs.h"
 #include "query/stage.h"
+#include "query/stage_chain.h"
 
 namespace terrane::query {
 namespace {
@@ -18,7 +20,7 @@ class SinkStage : public Stage {
       : Stage(nullptr),
         sink_(std::move(sink)),
         label_(steps.empty() ? "pipeline" : steps.back().label),
-        max_bytes_(!steps.empty() && steps.back().mode == Step::Mode::kPartial ? kMaxPartialBytes : max_bytes) {}
+        max_bytes_(max_bytes) {}
 
   absl::Status Add(std::string_view document) override {
     if (document.size() > max_bytes_) {
@@ -38,34 +40,43 @@ class SinkStage : public Stage {
   uint64_t count_ = 0;
 };
 
+// Without the steps that the caller has applied.
+std::span<const Step> StepsToRun(const Pipeline& pipeline, bool is_filtered) {
+  const std::span<const Step> steps = pipeline.steps();
+  if (!is_filtered || steps.empty()) return steps;
+  if (pipeline.ranked_filter() != nullptr) return steps.subspan(FirstMatchesOf(pipeline).steps);
+  return steps.subspan(steps.front().IsPlainMatch() ? 1 : 0);
+}
+
 }  // namespace
 
 struct Run::Parts {
-  Pipeline pipeline;
+  Parts(Pipeline whole, const RunSettings& settings, Sink results)
+      : pipeline(std::move(whole)),
+        state(pipeline, settings),
+        sink(std::move(results), pipeline.steps(),
+             pipeline.is_for_shards() ? size_t{kMostResultsAtOnce} : settings.max_result_bytes),
+        stages(StepsToRun(pipeline, settings.is_filtered), document::FieldSet::All(), &state, &sink) {}
+
+  const Pipeline pipeline;
   RunState state;
   SinkStage sink;
-  std::vector<std::unique_ptr<Stage>> stages;  // the last one first
+  StageChain stages;
 };
 
 Run::Run(const Pipeline& pipeline, RunSettings settings, Sink sink)
-    : parts_(new Parts{.pipeline = pipeline,
-                       .state = RunState(pipeline, settings),
-                       .sink = SinkStage(std::move(sink), pipeline.steps(), settings.max_result_bytes),
-                       .stages = {}}) {
-  const std::vector<Step>& steps = parts_->pipeline.steps();
-  size_t decided = settings.is_filtered && !steps.empty() && steps.front().IsPlainMatch() ? 1 : 0;
-  if (settings.is_filtered && pipeline.ranked_filter() != nullptr) decided = FirstMatchesOf(pipeline).steps;
-  Stage* next = &parts_->sink;
-  for (size_t i = steps.size(); i > decided; --i) {
-    next = parts_->stages.emplace_back(MakeStage(steps[i - 1], &parts_->state, next)).get();
-  }
-}
+    : parts_(std::make_unique<Parts>(pipeline, settings, std::move(sink))) {}
 
 Run::~Run() = default;
 
 absl::Status Run::Add(std::string_view document) {
   return document::Metered([&]() -> absl::Status {
-    return parts_->stages.empty() ? parts_->sink.Add(document) : parts_->stages.back()->Add(document);
+    TERRANE_RETURN_IF_ERROR(parts_->stages.Add(document));
+    while (true) {
+      TERRANE_ASSIGN_OR_RETURN(const bool has_resumed, parts_->stages.Resume());
+      if (!has_resumed) return absl::OkStatus();
+      TERRANE_RETURN_IF_ERROR(parts_->state.Continue());
+    }
   });
 }
 
@@ -74,16 +85,14 @@ int64_t Run::memory_bytes() const {
 }
 
 bool Run::wants_more() const {
-  return parts_->stages.empty() || parts_->stages.back()->wants_more();
+  return parts_->stages.wants_more();
 }
 
 absl::StatusOr<bool> Run::Next() {
   return document::Metered([&]() -> absl::StatusOr<bool> {
     const uint64_t before = parts_->sink.count();
-    while (!parts_->stages.empty()) {
-      TERRANE_ASSIGN_OR_RETURN(const bool more, parts_->stages.back()->Next());
-      // A stage that is done frees its memory before the next one gives its results.
-      if (!more) parts_->stages.pop_back();
+    while (!parts_->stages.has_ended()) {
+      TERRANE_RETURN_IF_ERROR(parts_->stages.Next());
       if (parts_->sink.count() > before) return true;
       TERRANE_RETURN_IF_ERROR(parts_->state.Continue());
     }

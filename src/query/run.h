@@ -28,10 +28,6 @@
 
 namespace terrane::query {
 
-// A partial result, as a shard gives it, can be larger than a document, and nested some levels deeper. $topN and its
-// like also send the keys of their order.
-inline constexpr size_t kMaxPartialBytes = 2 * document::kMaxDocumentBytes;
-
 // A run cannot pause within a call, and $unwind can multiply a document. A caller that holds more results than this must end
 // the run with TooManyResults, because they would not fit into a message.
 inline constexpr int64_t kMostResultsAtOnce = int64_t{63} << 20;
@@ -51,7 +47,7 @@ struct RunSettings {
   std::function<absl::Status()> check;
   // Where stages that sort or group put what does not fit into memory. Null: nowhere.
   SpillSpace* spill = nullptr;
-  // Of a result that is not partial.
+  // Of a result. Those of a shard's part of a pipeline go to other stages, so they only must fit into a message.
   size_t max_result_bytes = document::kMaxDocumentBytes;
 };
 

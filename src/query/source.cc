@@ -7,6 +7,7 @@
 
 #include "common/status.h"
 #include "query/run.h"
+#include "query/stage_chain.h"
 
 namespace terrane::query {
 namespace {
@@ -59,33 +60,32 @@ class QueueStage final : public Stage {
 // Pushes the documents of its input through stages.
 class StagesSource final : public Source {
  public:
-  // There is at least one step.
-  StagesSource(std::span<const Step> steps, std::unique_ptr<Source> input, FlowState* state)
-      : state_(*state), input_(std::move(input)), results_(steps.back().label, &state->run) {
-    Stage* next = &results_;
-    for (size_t i = steps.size(); i > 0; --i)
-      next = stages_.emplace_back(MakeStage(steps[i - 1], &state->run, next)).get();
-  }
+  // There is at least one step. `later` are the fields that are needed of the results.
+  StagesSource(std::span<const Step> steps, const document::FieldSet& later, std::unique_ptr<Source> input,
+               FlowState* state)
+      : state_(*state),
+        input_(std::move(input)),
+        results_(steps.back().label, &state->run),
+        stages_(steps, later, &state->run, &results_) {}
 
   absl::StatusOr<Pulled> Pull(std::string* document) override {
     while (!results_.Take(document)) {
-      if (stages_.empty()) return Pulled::kEnd;
+      if (stages_.has_ended()) return Pulled::kEnd;
       if (state_.ShouldPause()) return Pulled::kWaiting;
       TERRANE_RETURN_IF_ERROR(state_.run.Continue());
-      Stage& first = *stages_.back();
       if (input_ == nullptr) {
-        TERRANE_ASSIGN_OR_RETURN(const bool more, first.Next());
-        // A stage that is done frees its memory before the next one gives its results.
-        if (!more) stages_.pop_back();
+        TERRANE_RETURN_IF_ERROR(stages_.Next());
         continue;
       }
+      TERRANE_ASSIGN_OR_RETURN(const bool has_resumed, stages_.Resume());
+      if (has_resumed) continue;
       Pulled pulled = Pulled::kEnd;
-      if (first.wants_more()) {
+      if (stages_.wants_more()) {
         TERRANE_ASSIGN_OR_RETURN(pulled, input_->Pull(document));
       }
       if (pulled == Pulled::kWaiting) return pulled;
       if (pulled == Pulled::kEnd) input_.reset();
-      if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(first.Add(*document));
+      if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(stages_.Add(*document));
     }
     return Pulled::kDocument;
   }
@@ -94,7 +94,7 @@ class StagesSource final : public Source {
   FlowState& state_;
   std::unique_ptr<Source> input_;  // null: it has ended, or is not needed any more
   QueueStage results_;
-  std::vector<std::unique_ptr<Stage>> stages_;  // the last one first
+  StageChain stages_;
 };
 
 class FailedSource final : public Source {
@@ -116,7 +116,8 @@ class PipelineSource final : public Source {
       size_t stages = 0;
       while (stages < rest.size() && rest[stages].source() == nullptr) ++stages;
       last_ = stages == 0 ? rest.front().source()->MakeSource(rest.front(), state, std::move(last_))
-                          : std::make_unique<StagesSource>(rest.first(stages), std::move(last_), state);
+                          : std::make_unique<StagesSource>(rest.first(stages), FieldsNeededBy(rest.subspan(stages)),
+                                                           std::move(last_), state);
       rest = rest.subspan(std::max<size_t>(stages, 1));
     }
   }
@@ -148,7 +149,10 @@ std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string
     const absl::StatusOr<std::optional<View>> asked = state->host->ViewOf(collection, *collated);
     if (!asked.ok()) return std::make_unique<FailedSource>(asked.status());
     const std::optional<View>& view = *asked;
-    if (!view) return OpenOnShards(*collated, collection, state);
+    if (!view) {
+      std::unique_ptr<Source> ends = OpenEndsOfGroups(*collated, collection, state);
+      return ends != nullptr ? std::move(ends) : OpenOnShards(*collated, collection, state);
+    }
     const absl::StatusOr<Pipeline> whole = collated->After(view->pipeline);
     return whole.ok() ? OpenPipeline(*whole, view->source, state) : std::make_unique<FailedSource>(whole.status());
   }

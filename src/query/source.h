@@ -35,6 +35,8 @@ class SourcePlan {
   // `step` and `state` must outlive the source. `input` is null if the step begins a pipeline without a collection.
   virtual std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state,
                                              std::unique_ptr<Source> input) const = 0;
+  // As Step::Needs.
+  virtual document::FieldSet Needs(document::FieldSet later) const = 0;
 
   // Parses a pipeline inside of this step, and adds to `collections`. `what` names it in errors.
   absl::StatusOr<Pipeline> AddPipeline(std::string_view what, std::string_view bson, int64_t now_ms);
@@ -52,6 +54,10 @@ std::unique_ptr<Source> PipeThrough(const Pipeline& pipeline, std::unique_ptr<So
 
 // The part of OpenPipeline for a flow with a host.
 std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string& collection, FlowState* state);
+
+// The same if the pipeline sorts, and then needs only the first or last document of each group. Null: it does not, or the
+// shards cannot sort.
+std::unique_ptr<Source> OpenEndsOfGroups(const Pipeline& pipeline, const std::string& collection, FlowState* state);
 
 // Checks what $lookup and $unionWith read: a collection, or a pipeline that makes its own documents. `option` is the one
 // that names the collection.

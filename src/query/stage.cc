@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/projection/shared_document.h"
 #include "document/work_meter.h"
 
 namespace terrane::query {
@@ -31,15 +32,18 @@ class TransformStage : public Stage {
       : Stage(next), step_(step), transform_(*step.As<document::Transform>()), state_(state) {}
 
   absl::Status Add(std::string_view document) override {
-    absl::StatusOr<std::string> changed = transform_.Apply(document, &state_->evaluation);
-    if (!changed.ok()) return Annotate(changed.status(), step_.label);
-    return next_->Add(*changed);
+    absl::Status status = transform_.Apply(document, kMostBytesBetweenStages, &state_->evaluation, &changed_);
+    if (!status.ok()) return Annotate(status, step_.label);
+    status = next_->Add(changed_);
+    document::ReleaseIfLarge(&changed_);
+    return status;
   }
 
  private:
   const Step& step_;
   const document::Transform& transform_;
   RunState* const state_;
+  std::string changed_;
 };
 
 class SkipStage : public Stage {
@@ -117,7 +121,7 @@ std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next)
   if (step.As<Redact>() != nullptr) return MakeRedactStage(step, state, next);
   if (step.As<Sort>() != nullptr) return MakeSortStage(step, state, next);
   if (step.As<Group>() != nullptr) return MakeGroupStage(step, state, next);
-  if (const auto* plan = step.As<std::shared_ptr<const StagePlan>>()) return (*plan)->MakeStage(step, state, next);
+  if (step.stage() != nullptr) return step.stage()->MakeStage(step, state, next);
   return std::make_unique<RefusingStage>(step, next);
 }
 

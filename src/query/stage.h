@@ -10,11 +10,16 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
+#include "document/projection/field_set.h"
+#include "document/sort_order.h"
 #include "query/run.h"
 #include "query/spill.h"
 #include "query/step.h"
 
 namespace terrane::query {
+
+// Of a document with computed fields that another stage takes. Only results must fit into kMaxDocumentBytes.
+inline constexpr size_t kMostBytesBetweenStages = size_t{100} << 20;
 
 // What all stages of a run share.
 struct RunState {
@@ -72,6 +77,10 @@ class Stage {
   // For stages that keep documents until they have all: passes on the next result. False: there is none left.
   virtual absl::StatusOr<bool> Next() { return false; }
 
+  // For stages that have results before their input ends, but too many at once: passes on the next one. False: it needs
+  // more input first.
+  virtual absl::StatusOr<bool> Resume() { return false; }
+
   // False: more documents would not change the results.
   virtual bool wants_more() const { return next_ == nullptr || next_->wants_more(); }
 
@@ -87,6 +96,10 @@ class StagePlan {
  public:
   virtual ~StagePlan() = default;
   virtual std::unique_ptr<Stage> MakeStage(const Step& step, RunState* state, Stage* next) const = 0;
+  // As Step::Needs.
+  virtual document::FieldSet Needs(document::FieldSet later) const = 0;
+
+  document::SortOrder input_order;  // which a $sort before the step provides; without parts: none
 };
 
 using ParsedStage = absl::StatusOr<std::shared_ptr<const StagePlan>>;

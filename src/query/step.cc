@@ -46,6 +46,7 @@ absl::StatusOr<Unwind> ParseUnwind(ValueView operand) {
         if (field.value.type() != Type::kString) return InvalidArgument("includeArrayIndex must be a string");
         unwind.index_field = std::string(field.value.AsString());
         TERRANE_RETURN_IF_ERROR(CheckPath("includeArrayIndex", unwind.index_field));
+        if (unwind.index_field.starts_with('$')) return InvalidArgument("includeArrayIndex must not begin with $");
       } else if (field.name == "preserveNullAndEmptyArrays") {
         if (field.value.type() != Type::kBool) return InvalidArgument("preserveNullAndEmptyArrays must be a boolean");
         unwind.keeps_empty = field.value.AsBool();
@@ -162,6 +163,32 @@ absl::StatusOr<Group> ParseGroup(ValueView operand) {
   return Group{.id = *std::move(id), .accumulators = std::move(accumulators)};
 }
 
+document::FieldSet Group::Needs() const {
+  document::FieldSet fields;
+  fields.Add(id);
+  for (const Accumulator& accumulator : accumulators) {
+    if (accumulator.input) fields.Add(*accumulator.input);
+    if (accumulator.order) fields.Add(*accumulator.order);
+  }
+  return fields;
+}
+
+document::FieldSet Step::Needs(document::FieldSet later) const {
+  if (const auto* filter = As<document::Filter>()) return later.Add(*filter);
+  if (const auto* transform = As<document::Transform>()) return transform->Needs(later);
+  if (const auto* unwind = As<Unwind>()) return later.AddPath(unwind->path);
+  if (const auto* sort = As<Sort>()) return later.Add(sort->order);
+  if (const auto* group = As<Group>(); group != nullptr && mode != Mode::kMerge) return group->Needs();
+  if (As<Skip>() != nullptr || As<Limit>() != nullptr) return later;
+  if (stage() != nullptr) return stage()->Needs(std::move(later));
+  return source() != nullptr ? source()->Needs(std::move(later)) : document::FieldSet::All();
+}
+
+document::FieldSet FieldsNeededBy(std::span<const Step> steps, document::FieldSet later) {
+  for (size_t i = steps.size(); i > 0; --i) later = steps[i - 1].Needs(std::move(later));
+  return later;
+}
+
 std::span<const std::string_view> AllStages() {
   return kStages;
 }
@@ -193,6 +220,10 @@ absl::Status ParseStage(int64_t number, ValueView stage, int64_t now_ms, std::ve
   if (!parts.ok()) return Annotate(parts.status(), label);
   for (const WrittenStage& part : *parts) {
     TERRANE_ASSIGN_OR_RETURN(Step step, Step::Parse(label, part.name, part.operand, now_ms));
+    if (const StagePlan* plan = step.stage(); plan != nullptr && !plan->input_order.parts().empty()) {
+      const Value order(Type::kDocument, plan->input_order.ToBson());
+      TERRANE_ASSIGN_OR_RETURN(steps->emplace_back(), Step::Parse(label, "$sort", order, now_ms));
+    }
     steps->push_back(std::move(step));
   }
   return absl::OkStatus();

@@ -13,6 +13,7 @@
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
+#include "document/projection/field_set.h"
 #include "document/projection/transform.h"
 #include "document/sort_order.h"
 #include "document/value.h"
@@ -47,6 +48,9 @@ struct Sort {
 };
 
 struct Group {
+  // The fields that it reads.
+  document::FieldSet Needs() const;
+
   document::Expression id;
   std::vector<Accumulator> accumulators;
 };
@@ -90,6 +94,15 @@ struct Step {
     return source != nullptr ? source->get() : nullptr;
   }
 
+  // Null unless the step has a StagePlan.
+  const StagePlan* stage() const {
+    const auto* stage = As<std::shared_ptr<const StagePlan>>();
+    return stage != nullptr ? stage->get() : nullptr;
+  }
+
+  // The fields of its input that it needs in order to give the fields `later`, and to fail as it would with all.
+  document::FieldSet Needs(document::FieldSet later) const;
+
   // A $match without $expr. It cannot fail.
   bool IsPlainMatch() const {
     const auto* filter = As<document::Filter>();
@@ -101,10 +114,13 @@ struct Step {
                                     int64_t now_ms);
 };
 
+// The same for several steps. A covered plan can give them documents with only these fields.
+document::FieldSet FieldsNeededBy(std::span<const Step> steps, document::FieldSet later = document::FieldSet::All());
+
 // Every stage that a user can write, in alphabetical order.
 std::span<const std::string_view> AllStages();
 
-// Appends the steps of a stage. `number` counts from 1.
+// Appends the steps of a stage, with the $sort that it needs before it. `number` counts from 1.
 absl::Status ParseStage(int64_t number, document::ValueView stage, int64_t now_ms, std::vector<Step>* steps);
 
 }  // namespace terrane::query

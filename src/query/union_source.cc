@@ -13,6 +13,7 @@ namespace {
 
 struct UnionPlan final : SourcePlan {
   std::unique_ptr<Source> MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source> input) const override;
+  document::FieldSet Needs(document::FieldSet later) const override { return later; }
 
   std::string collection;
   Pipeline pipeline;

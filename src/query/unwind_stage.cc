@@ -3,6 +3,7 @@
 #include <string>
 
 #include "common/status.h"
+#include "document/projection/shared_document.h"
 #include "query/field_path.h"
 #include "query/stage.h"
 
@@ -21,6 +22,14 @@ class UnwindStage : public Stage {
       : Stage(next), unwind_(*step.As<Unwind>()), state_(state) {}
 
   absl::Status Add(std::string_view document) override {
+    absl::Status status = PassAll(document);
+    document::ReleaseIfLarge(&changed_);
+    document::ReleaseIfLarge(&numbered_);
+    return status;
+  }
+
+ private:
+  absl::Status PassAll(std::string_view document) {
     const std::optional<ValueView> value = document::FindField(document, unwind_.path);
     const bool is_array = value && value->type() == Type::kArray;
     const bool is_empty = !value || value->type() == Type::kNull || value->type() == Type::kUndefined ||
@@ -36,18 +45,24 @@ class UnwindStage : public Stage {
     return absl::OkStatus();
   }
 
- private:
   // `changes`: whether the field gets another value, or goes if `element` is nullopt.
   absl::Status Pass(std::string_view document, bool changes, std::optional<ValueView> element,
                     std::optional<int64_t> index) {
-    std::string changed;
-    if (changes) document = changed = WithField(document, unwind_.path, element);
+    if (changes) {
+      changed_.clear();
+      AppendWithField(document, unwind_.path, element, &changed_);
+      document = changed_;
+    }
     if (unwind_.index_field.empty()) return next_->Add(document);
-    return next_->Add(WithField(document, unwind_.index_field, index ? Value::Int64(*index) : Value()));
+    numbered_.clear();
+    AppendWithField(document, unwind_.index_field, index ? Value::Int64(*index) : Value(), &numbered_);
+    return next_->Add(numbered_);
   }
 
   const Unwind& unwind_;
   RunState* const state_;
+  std::string changed_;
+  std::string numbered_;
 };
 
 }  // namespace

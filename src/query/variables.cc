@@ -45,7 +45,21 @@ void Variables::Define(std::string_view name, std::optional<ValueView> value) {
 }
 
 void Variables::DefineUnknown(std::string_view name) {
-  expressions_.insert_or_assign(std::string(name), Value::String("$$ROOT"));
+  expressions_.insert_or_assign(std::string(name), Value::String(StrCat("$$ROOT.", kUnknownVariables, ".", name)));
+}
+
+std::string Variables::UnknownPath(ValueView value) {
+  const std::string prefix = StrCat("$$ROOT.", kUnknownVariables, ".");
+  if (value.type() == Type::kString)
+    return std::string(value.AsString().starts_with(prefix) ? value.AsString().substr(prefix.size()) : "");
+  // The form that Replacement gives to a path.
+  if (value.type() != Type::kDocument) return "";
+  const ValueView text = document::FindField(value.AsDocument(), "$let.in").value_or(ValueView());
+  if (text.type() != Type::kString || !text.AsString().starts_with("$$")) return "";
+  const std::string_view path = text.AsString().substr(2);
+  const std::string_view name = path.substr(0, path.find('.'));
+  const std::optional<ValueView> variable = document::FindField(value.AsDocument(), StrCat("$let.vars.", name));
+  return std::string(variable && variable->type() == Type::kString && UnknownPath(*variable) == name ? path : "");
 }
 
 absl::Status Variables::status() const {

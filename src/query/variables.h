@@ -16,12 +16,18 @@
 
 namespace terrane::query {
 
+// While a variable is not known, it reads as the field of its name in the object of this name.
+inline constexpr std::string_view kUnknownVariables = "\x01let";
+
 class Variables {
  public:
   // nullopt: the value is missing.
   void Define(std::string_view name, std::optional<document::ValueView> value);
   // For checking a pipeline before the value is known.
   void DefineUnknown(std::string_view name);
+
+  // If a value is what stands for "$$name" or "$$name.path" while that is unknown: the text without $$. Otherwise empty.
+  static std::string UnknownPath(document::ValueView value);
 
   // Each returns its argument with the values in place of the variables.
   std::string InFilter(std::string_view filter) { return Bind(filter, Place::kFilter); }
@@ -57,6 +63,7 @@ class Let {
   static absl::StatusOr<Let> Parse(std::string_view bson);
 
   const std::vector<std::string>& names() const { return names_; }
+  const document::Expression& expression() const { return object_; }
   // The values for a document, as an object that lacks those which are missing.
   absl::StatusOr<std::string> ValuesFor(std::string_view document, document::Evaluation* evaluation) const;
   // `values` come from ValuesFor. nullopt: they are not known yet.

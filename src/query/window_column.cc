@@ -3,137 +3,176 @@
 #include <algorithm>
 #include <cmath>
 #include <functional>
+#include <utility>
 
 #include "common/status.h"
 #include "document/expression/expression_decimal.h"
 
 namespace terrane::query {
+namespace {
 
 using document::Type;
 using document::Value;
 using document::ValueView;
+using ColumnKind = WindowFunction::Kind;
 
-WindowColumn::WindowColumn(const WindowFunction& function, const std::vector<Sorter::Entry>& rows,
-                           std::string_view sort_path, RunState* state)
+double CoordinateOf(ValueView value) {
+  return value.type() == Type::kDate ? static_cast<double>(value.AsDateMs()) : document::expression::ToDouble(value);
+}
+
+// The row so many after another one, but within the partition or at its end.
+size_t RowWithin(const Partition& partition, size_t row, int64_t distance) {
+  return static_cast<size_t>(std::clamp(static_cast<int64_t>(row) + distance, static_cast<int64_t>(partition.begin),
+                                        static_cast<int64_t>(partition.end)));
+}
+
+bool HasArrived(const Partition& partition, size_t row, int64_t distance) {
+  return partition.is_complete || RowWithin(partition, row, distance) < partition.end;
+}
+
+}  // namespace
+
+WindowColumn::WindowColumn(const WindowFunction& function, size_t column, WindowRows* rows, RunState* state)
     : function_(function),
-      rows_(rows),
-      sort_path_(sort_path),
+      column_(column),
+      rows_(*rows),
       state_(*state),
-      held_(state),
-      sliding_(function.accumulator, function.n, std::bind_front(&WindowColumn::Feed, this), state) {}
+      slides_(function.window.first || function.window.low),
+      sliding_(function.accumulator, function.n, slides_, std::bind_front(&WindowColumn::Feed, this), state) {}
 
-absl::StatusOr<Value> WindowColumn::At(size_t row) {
-  using Kind = WindowFunction::Kind;
-  if (row == 0) TERRANE_RETURN_IF_ERROR(EvaluateInputs());
-  if (function_.kind < Kind::kDocumentNumber) TERRANE_RETURN_IF_ERROR(MoveWindow(row));
-  if (HasInput(row)) last_with_input_ = row;
+void WindowColumn::BeginPartition(size_t begin) {
+  sliding_.Restart(function_.kind == ColumnKind::kIntegral ? begin + 1 : begin);
+  begin_ = end_ = begin;
+  first_point_.reset();
+  rank_ = 0;
+  average_.reset();
+  last_input_ = Value();
+  last_with_input_.reset();
+}
+
+absl::StatusOr<bool> WindowColumn::Prepare(size_t row, const Partition& partition) {
+  if (function_.kind < ColumnKind::kDocumentNumber) return MoveWindow(row, partition);
+  if (function_.kind == ColumnKind::kLinearFill) return FindNextInput(row, partition);
+  return function_.kind != ColumnKind::kShift || HasArrived(partition, row, function_.n);
+}
+
+absl::StatusOr<Value> WindowColumn::At(size_t row, const Partition& partition) {
   switch (function_.kind) {
-    case Kind::kAccumulator:
+    case ColumnKind::kAccumulator:
       return Accumulate();
-    case Kind::kDerivative:
+    case ColumnKind::kDerivative:
       return Derivative();
-    case Kind::kIntegral:
+    case ColumnKind::kIntegral:
       return Integral();
-    case Kind::kShift: {
-      const auto other = static_cast<size_t>(static_cast<int64_t>(row) + function_.n);
-      return other < rows_.size() ? inputs_[other].value_or(function_.otherwise) : function_.otherwise;
-    }
-    case Kind::kExpMovingAvg:
+    case ColumnKind::kShift:
+      return Shift(row, partition);
+    case ColumnKind::kExpMovingAvg:
       return MovingAverage(row);
-    case Kind::kLocf:
-      return last_with_input_ ? *inputs_[*last_with_input_] : Value();
-    case Kind::kLinearFill:
-      return Interpolate(row);
+    case ColumnKind::kLocf:
+      return LastInput(row);
+    case ColumnKind::kLinearFill:
+      return Interpolate(row, partition);
     default:
-      return Rank(row);
+      return Rank(row, partition);
   }
 }
 
-absl::Status WindowColumn::EvaluateInputs() {
-  if (!function_.input) return absl::OkStatus();
-  inputs_.reserve(rows_.size());
-  for (const Sorter::Entry& row : rows_) {
-    state_.evaluation.Begin(row.value);
-    TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> input, function_.input->Evaluate(&state_.evaluation));
-    inputs_.push_back(input ? std::optional(Value(*input)) : std::nullopt);
-    held_.Add(static_cast<int64_t>(sizeof(inputs_.back()) + (input ? input->bytes().size() : 0)));
-    TERRANE_RETURN_IF_ERROR(state_.CheckMemory(function_.name));
-    TERRANE_RETURN_IF_ERROR(state_.Continue());
-  }
-  return absl::OkStatus();
+size_t WindowColumn::FirstNeeded(size_t row) const {
+  if (function_.kind == ColumnKind::kShift)
+    return row - std::min(row, static_cast<size_t>(std::max<int64_t>(-function_.n, 0)));
+  if (function_.kind >= ColumnKind::kDocumentNumber) return last_with_input_.value_or(row);
+  // A window that only grows has taken in its rows. An integral and a derivative read the last one again.
+  return std::min(row, slides_ || begin_ == end_ ? begin_ : end_ - 1);
 }
 
-bool WindowColumn::HasInput(size_t row) const {
-  return !inputs_.empty() && inputs_[row] && inputs_[row]->type() != Type::kNull &&
-         inputs_[row]->type() != Type::kUndefined;
-}
-
-absl::Status WindowColumn::MoveWindow(size_t row) {
+absl::StatusOr<bool> WindowColumn::MoveWindow(size_t row, const Partition& partition) {
   const Window& window = function_.window;
-  const auto place = [&](int64_t distance) {
-    return static_cast<size_t>(std::clamp<int64_t>(static_cast<int64_t>(row) + distance, 0, std::ssize(rows_)));
-  };
-  if (window.first) begin_ = place(*window.first);
-  if (window.low) TERRANE_RETURN_IF_ERROR(Seek(row, *window.low, false, &begin_));
-  if (!window.high) end_ = window.last ? place(*window.last + 1) : rows_.size();
-  if (window.high) TERRANE_RETURN_IF_ERROR(Seek(row, *window.high, true, &end_));
-  end_ = std::max(begin_, end_);
-  return absl::OkStatus();
+  if (window.high) {
+    TERRANE_RETURN_IF_ERROR(Seek(row, *window.high, true, partition.end, &end_));
+    if (end_ == partition.end && !partition.is_complete) return false;
+  } else if (window.last ? HasArrived(partition, row, *window.last) : partition.is_complete) {
+    end_ = window.last ? RowWithin(partition, row, *window.last + 1) : partition.end;
+  } else {
+    return false;
+  }
+  if (window.first) begin_ = RowWithin(partition, row, *window.first);
+  if (window.low) TERRANE_RETURN_IF_ERROR(Seek(row, *window.low, false, end_, &begin_));
+  return true;
 }
 
-absl::Status WindowColumn::Seek(size_t row, const Offset& offset, bool above, size_t* place) {
-  TERRANE_ASSIGN_OR_RETURN(const ValueView own, PositionOf(row, function_.window.of_dates));
+absl::Status WindowColumn::Seek(size_t row, const Offset& offset, bool above, size_t end, size_t* place) {
+  TERRANE_ASSIGN_OR_RETURN(const Value own, PositionOf(row, function_.window.of_dates));
   TERRANE_ASSIGN_OR_RETURN(const Value bound, offset.AddTo(own, &state_.evaluation));
-  for (; *place < rows_.size(); ++*place) {
-    TERRANE_ASSIGN_OR_RETURN(const ValueView position, PositionOf(*place, function_.window.of_dates));
+  for (; *place < end; ++*place) {
+    TERRANE_ASSIGN_OR_RETURN(const Value position, PositionOf(*place, function_.window.of_dates));
     if (Compare(position, bound) >= (above ? 1 : 0)) break;
   }
   return absl::OkStatus();
 }
 
-absl::StatusOr<ValueView> WindowColumn::PositionOf(size_t row, bool is_date) const {
-  const std::optional<ValueView> position = document::FindField(rows_[row].value, sort_path_);
-  TERRANE_RETURN_IF_ERROR(CheckPosition("the field of sortBy", position, is_date));
-  return *position;
+absl::StatusOr<bool> WindowColumn::FindNextInput(size_t row, const Partition& partition) {
+  if (!last_with_input_) return true;
+  for (end_ = std::max(end_, row); end_ < partition.end; ++end_) {
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> input, GivenInput(end_));
+    if (input) return true;
+  }
+  return partition.is_complete;
+}
+
+absl::StatusOr<Value> WindowColumn::PositionOf(size_t row, bool is_date) const {
+  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> position, rows_.Position(row));
+  TERRANE_RETURN_IF_ERROR(
+      CheckPosition("the field of sortBy", position ? std::optional(position->view()) : std::nullopt, is_date));
+  return *std::move(position);
 }
 
 absl::StatusOr<WindowColumn::Point> WindowColumn::PointOf(size_t row, bool is_date) const {
-  const auto number = [](ValueView value) {
-    return value.type() == Type::kDate ? static_cast<double>(value.AsDateMs()) : document::expression::ToDouble(value);
-  };
-  TERRANE_ASSIGN_OR_RETURN(const ValueView position, PositionOf(row, is_date));
-  const ValueView input = inputs_[row] ? inputs_[row]->view() : ValueView();
-  if (!input.IsNumber() && (input.type() != Type::kDate || function_.kind != WindowFunction::Kind::kDerivative))
+  TERRANE_ASSIGN_OR_RETURN(const Value position, PositionOf(row, is_date));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> cell, rows_.Input(row, column_));
+  const ValueView input = cell ? cell->view() : ValueView();
+  if (!input.IsNumber() && (input.type() != Type::kDate || function_.kind != ColumnKind::kDerivative))
     return InvalidArgument(function_.name, " needs numbers, not a value of type ", TypeName(input.type()));
-  return Point{.x = number(position), .y = number(input)};
+  return Point{.x = CoordinateOf(position), .y = CoordinateOf(input)};
+}
+
+WindowRows::Cell WindowColumn::GivenInput(size_t row) const {
+  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> input, rows_.Input(row, column_));
+  if (input && (input->type() == Type::kNull || input->type() == Type::kUndefined)) input.reset();
+  return input;
 }
 
 // For an integral, the value of a row is the area between it and the row before.
-absl::Status WindowColumn::Feed(size_t row, AccumulatorState* state, int64_t* bytes) const {
-  if (function_.kind == WindowFunction::Kind::kAccumulator) {
-    const auto input = inputs_.empty() || !inputs_[row] ? std::nullopt : std::optional(inputs_[row]->view());
-    return state->Add(function_.accumulator, input, rows_[row].value, state_.collation(), bytes);
+absl::StatusOr<SlidingAccumulator::Input> WindowColumn::Feed(size_t row) const {
+  SlidingAccumulator::Input input;
+  if (function_.kind == ColumnKind::kIntegral) {
+    TERRANE_ASSIGN_OR_RETURN(const Point a, PointOf(row - 1, function_.unit_ms != 0));
+    TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(row, function_.unit_ms != 0));
+    input.value = Value::Double((b.x - a.x) * (a.y + b.y) / 2);
+    return input;
   }
-  TERRANE_ASSIGN_OR_RETURN(const Point a, PointOf(row == 0 ? 0 : row - 1, function_.unit_ms != 0));
-  TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(row, function_.unit_ms != 0));
-  const Value area = Value::Double((b.x - a.x) * (a.y + b.y) / 2);
-  return state->Add(function_.accumulator, area.view(), "", state_.collation(), bytes);
+  TERRANE_ASSIGN_OR_RETURN(input.value, rows_.Input(row, column_));
+  if (function_.accumulator.order) {
+    TERRANE_ASSIGN_OR_RETURN(std::optional<Value> ranked, rows_.Ranked(row, column_));
+    input.document = *std::move(ranked);
+  }
+  return input;
 }
 
 absl::StatusOr<Value> WindowColumn::Accumulate() {
   TERRANE_ASSIGN_OR_RETURN(Value value, sliding_.Over(begin_, end_));
   // As in MongoDB, a window whose beginning moves has no deviation while it has a number that is not finite.
-  const bool slides = function_.window.first || function_.window.low;
   const bool is_nan = value.type() == Type::kDouble && std::isnan(value.view().AsDouble());
-  return slides && is_nan && function_.name.starts_with("$stdDev") ? Value() : std::move(value);
+  return slides_ && is_nan && function_.name.starts_with("$stdDev") ? Value() : std::move(value);
 }
 
-absl::StatusOr<Value> WindowColumn::Derivative() const {
+absl::StatusOr<Value> WindowColumn::Derivative() {
   if (begin_ == end_) return Value();
-  TERRANE_ASSIGN_OR_RETURN(const Point a, PointOf(begin_, function_.unit_ms != 0));
-  TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(end_ - 1, function_.unit_ms != 0));
-  const double run = (b.x - a.x) / static_cast<double>(std::max<int64_t>(function_.unit_ms, 1));
-  return run == 0 ? Value() : Value::Double((b.y - a.y) / run);
+  if (slides_ || !first_point_) {
+    TERRANE_ASSIGN_OR_RETURN(first_point_, PointOf(begin_, function_.unit_ms != 0));
+  }
+  TERRANE_ASSIGN_OR_RETURN(const Point last, PointOf(end_ - 1, function_.unit_ms != 0));
+  const double run = (last.x - first_point_->x) / static_cast<double>(std::max<int64_t>(function_.unit_ms, 1));
+  return run == 0 ? Value() : Value::Double((last.y - first_point_->y) / run);
 }
 
 absl::StatusOr<Value> WindowColumn::Integral() {
@@ -143,37 +182,50 @@ absl::StatusOr<Value> WindowColumn::Integral() {
                        static_cast<double>(std::max<int64_t>(function_.unit_ms, 1)));
 }
 
-absl::StatusOr<Value> WindowColumn::Interpolate(size_t row) {
-  const std::optional<ValueView> position = document::FindField(rows_[row].value, sort_path_);
-  if (!position || (!position->IsNumber() && position->type() != Type::kDate))
+absl::StatusOr<Value> WindowColumn::Shift(size_t row, const Partition& partition) const {
+  const auto other = static_cast<size_t>(static_cast<int64_t>(row) + function_.n);
+  if (other < partition.begin || other >= partition.end) return function_.otherwise;
+  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> input, rows_.Input(other, column_));
+  return std::move(input).value_or(function_.otherwise);
+}
+
+absl::StatusOr<Value> WindowColumn::LastInput(size_t row) {
+  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> input, GivenInput(row));
+  if (input) last_input_ = *std::move(input);
+  return last_input_;
+}
+
+absl::StatusOr<Value> WindowColumn::Interpolate(size_t row, const Partition& partition) {
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> position, rows_.Position(row));
+  if (!position || (!position->view().IsNumber() && position->type() != Type::kDate))
     return InvalidArgument("$linearFill needs numbers or dates in the field of sortBy");
-  if (row > 0 && rows_[row].key == rows_[row - 1].key)
+  TERRANE_ASSIGN_OR_RETURN(const bool is_tied, rows_.IsTied(row));
+  if (row > partition.begin && is_tied)
     return InvalidArgument("$linearFill needs another value of the field of sortBy in each document of a partition");
   const bool is_date = position->type() == Type::kDate;
-  if (HasInput(row)) {
+  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> input, GivenInput(row));
+  if (input) {
     TERRANE_RETURN_IF_ERROR(PointOf(row, is_date).status());
-    return *inputs_[row];
+    last_with_input_ = row;
+    return *std::move(input);
   }
-  // The window ends at the next row that has an input.
-  end_ = std::max(end_, row);
-  while (end_ < rows_.size() && !HasInput(end_)) ++end_;
-  if (!last_with_input_ || end_ == rows_.size()) return Value();
+  if (!last_with_input_ || end_ == partition.end) return Value();
   TERRANE_ASSIGN_OR_RETURN(const Point a, PointOf(*last_with_input_, is_date));
   TERRANE_ASSIGN_OR_RETURN(const Point b, PointOf(end_, is_date));
-  const double x = is_date ? static_cast<double>(position->AsDateMs()) : document::expression::ToDouble(*position);
-  return Value::Double(a.y + (b.y - a.y) / (b.x - a.x) * (x - a.x));
+  return Value::Double(a.y + (b.y - a.y) / (b.x - a.x) * (CoordinateOf(*position) - a.x));
 }
 
-Value WindowColumn::Rank(size_t row) {
-  using Kind = WindowFunction::Kind;
-  if (row == 0 || function_.kind == Kind::kDocumentNumber || rows_[row].key != rows_[row - 1].key)
-    rank_ = function_.kind == Kind::kDenseRank ? rank_ + 1 : static_cast<int64_t>(row) + 1;
-  return Value::Int32(static_cast<int32_t>(rank_));  // the partition is in memory
+absl::StatusOr<Value> WindowColumn::Rank(size_t row, const Partition& partition) {
+  TERRANE_ASSIGN_OR_RETURN(const bool is_tied, rows_.IsTied(row));
+  if (row == partition.begin || function_.kind == ColumnKind::kDocumentNumber || !is_tied)
+    rank_ = function_.kind == ColumnKind::kDenseRank ? rank_ + 1 : static_cast<int64_t>(row - partition.begin) + 1;
+  return rank_ <= INT32_MAX ? Value::Int32(static_cast<int32_t>(rank_)) : Value::Int64(rank_);
 }
 
-Value WindowColumn::MovingAverage(size_t row) {
-  if (inputs_[row] && inputs_[row]->view().IsNumber()) {
-    const double input = document::expression::ToDouble(*inputs_[row]);
+absl::StatusOr<Value> WindowColumn::MovingAverage(size_t row) {
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> cell, rows_.Input(row, column_));
+  if (cell && cell->view().IsNumber()) {
+    const double input = document::expression::ToDouble(*cell);
     average_ = average_ ? input * function_.alpha + *average_ * (1 - function_.alpha) : input;
   }
   return average_ ? Value::Double(*average_) : Value();

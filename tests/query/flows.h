@@ -23,9 +23,9 @@ class RangesHost : public FlowHost {
     return std::make_unique<Ranges>(&collections_[collection], Pipeline::FromBson(part.ToBson()).value(), &ranges_read);
   }
   bool WantsPause() override { return true; }
-  std::chrono::nanoseconds Now() const override { return time_of_read * std::ssize(filters); }
+  int64_t Examined() const override { return examined_by_read * std::ssize(filters); }
 
-  std::chrono::nanoseconds time_of_read{0};
+  int64_t examined_by_read = 0;
   std::vector<std::string> filters;  // of each Read, after the name of its collection
   size_t ranges_read = 0;
 

@@ -74,6 +74,12 @@ TEST(LookupTest, AsksOnceForManyDocuments) {
        R"(b {"k": {"$in": [0, 1, 2, 3]}})"},
       {R"("let": {"v": ["$a", 9]}, "pipeline": [{"$match": {"pad": "", "$expr": {"$in": ["$k", "$$v"]}}}])",
        R"(b {"k": {"$in": [0, 9, 1, 2, 3]}, "pad": ""})"},
+      {R"("let": {"v": "$a", "o": {"p": ""}}, "pipeline": [{"$set": {"x": 1}},
+           {"$match": {"$expr": {"$and": [{"$eq": ["$pad", "$$o.p"]}, {"$eq": ["$k", "$$v"]}]}}}])",
+       R"(b {"pad": {"$in": [""]}, "k": {"$in": [0, 1, 2, 3]}})"},
+      {R"("let": {"v": "$a", "none": "$b"}, "pipeline": [
+           {"$match": {"$expr": {"$and": [{"$eq": ["$x", "$$none"]}, {"$eq": ["$k", "$$v"]}]}}}])",
+       R"(b {"k": {"$in": [0, 1, 2, 3]}})"},
       {R"("let": {"v": "$a"}, "pipeline": [{"$match": {"$expr": {"$lt": ["$k", "$$v"]}}}])", "b {}"},
       {R"("pipeline": [{"$count": "n"}])", "b {}"},
   };
@@ -119,16 +125,61 @@ TEST(LookupTest, HasNoLimitForMatchesThatAreUnwound) {
   EXPECT_EQ(ToText(results), ToText(DocumentsOf(R"([{"n": 400}])")));
 }
 
-TEST(LookupTest, PrefersSearchesToManyCandidatesUnlessTheyAreSlow) {
+TEST(LookupTest, PrefersSearchesToManyCandidatesUnlessTheyExamineMuch) {
   const char* const pipeline = R"([{"$lookup": {"from": "b", "let": {"v": "$a"}, "as": "r", "pipeline": [
       {"$match": {"$expr": {"$gt": ["$k", "$$v"]}}}, {"$limit": 1}]}}])";
   const MemoryCollections collections = Numbered(10, 3000);
   RangesHost quick(collections), slow(collections);
-  slow.time_of_read = std::chrono::milliseconds(50);
+  slow.examined_by_read = 50'000;
   for (RangesHost* host : {&quick, &slow})
     EXPECT_EQ(ToText(PullAll(pipeline, host).value()), ToText(PullAll(pipeline, &collections)));
   EXPECT_LT(quick.ranges_read, 200U);
   EXPECT_EQ(slow.filters.size(), 5U) << "the input, some candidates, two searches, and all candidates";
+}
+
+TEST(LookupTest, TestsOnlyTheCandidatesThatHaveAllKeys) {
+  MemoryCollections collections;
+  for (int i = 0; i < 900; ++i) collections["b"].push_back(Builder().Append("x", i / 30).Append("y", i % 30).Finish());
+  collections[""] = collections["b"];
+  int turns = 0;
+  const auto count = [&turns] {
+    turns += 256;
+    return absl::OkStatus();
+  };
+  const auto results = PullAll(R"([{"$lookup": {"from": "b", "let": {"x": "$x", "y": "$y"}, "as": "r", "pipeline": [
+      {"$match": {"$expr": {"$and": [{"$eq": ["$x", "$$x"]}, {"$eq": ["$y", "$$y"]}]}}}]}},
+      {"$group": {"_id": {"$size": "$r"}}}])",
+                               &collections, {.check = count});
+  EXPECT_EQ(ToText(results), ToText(DocumentsOf(R"([{"_id": 1}])")));
+  EXPECT_LT(turns, 900 * 15) << "either key alone leaves 30 candidates";
+}
+
+TEST(LookupTest, RunsTheStagesWithoutVariablesOnce) {
+  const char* const pipeline = R"([{"$lookup": {"from": "b", "let": {"v": "$a"}, "as": "r", "pipeline": [
+      {"$group": {"_id": {"$mod": ["$k", 20]}, "pad": {"$first": "$pad"}}}, {"$match": {"$expr": {"$eq": ["$_id", "$$v"]}}}]}},
+      {"$group": {"_id": {"$eq": ["$r._id", ["$a"]]}, "n": {"$sum": 1}}}])";
+  for (const int64_t memory : {10'000'000, 40'000}) {
+    RangesHost host(Numbered(20, 40, 1000));
+    EXPECT_EQ(ToText(PullAll(pipeline, &host, {.max_memory_bytes = memory, .check = {}})),
+              ToText(DocumentsOf(R"([{"_id": true, "n": 20}])")));
+    EXPECT_EQ(host.filters.size(), memory == 40'000 ? 22U : 2U) << "results that do not fit are computed again";
+  }
+}
+
+TEST(LookupTest, FollowsReferences) {
+  constexpr const char* kBooks = R"([{"by": {"$ref": "b", "$id": 1}}, {"by": [{"$ref": "b", "$id": 2}]}])";
+  CheckFlows(R"([{"_id": 1, "boss": {"$ref": "b", "$id": 2}}, {"_id": 2}])",
+             {{kBooks, R"([{"$lookup": {"from": "b", "localField": "by.$id", "foreignField": "_id", "as": "r"}},
+                           {"$project": {"r": "$r._id"}}])",
+               R"([{"r": [1]}, {"r": [2]}])"},
+              {kBooks, R"([{"$lookup": {"from": "b", "localField": "by.$id", "foreignField": "boss.$id", "as": "r"}},
+                           {"$project": {"r": "$r._id"}}])",
+               R"([{"r": []}, {"r": [1]}])"},
+              {kBooks, R"([{"$unwind": "$by.$id"}, {"$graphLookup": {"from": "b", "startWith": "$by.$id", "as": "r",
+                           "connectFromField": "boss.$id", "connectToField": "_id"}}, {"$project": {"r": "$r._id"}}])",
+               R"([{"r": [1, 2]}])"},
+              {kBooks, R"([{"$unwind": "$by.$other"}])",
+               "stage 1, $unwind: path 'by.$other' has a component that begins with $"}});
 }
 
 TEST(LookupTest, DrawsANewSampleForEachDocument) {
@@ -139,7 +190,7 @@ TEST(LookupTest, DrawsANewSampleForEachDocument) {
   EXPECT_GT(results.value().size(), 10U);
 }
 
-// The same join is written so that the stage finds no keys. Then it runs the plain pipeline over all documents.
+// The same join is written so that the stage finds no keys and no common stages. Then it runs the plain pipeline over all documents.
 TEST(LookupTest, KeysChangeNoResult) {
   const char* const values[] = {"1",
                                 "1.0",
@@ -158,25 +209,30 @@ TEST(LookupTest, KeysChangeNoResult) {
                                 R"({"0": 1})",
                                 R"({"$undefined": true})"};
   Random random(7);
-  for (int round = 0; round < 200; ++round) {
+  for (int round = 0; round < 100; ++round) {
     MemoryCollections collections;
     for (int i = 0; i < 24; ++i) {
-      const std::string field = random.OneIn(8) ? "" : StrCat(R"(, "a": )", values[random.Below(std::size(values))]);
+      std::string field = random.OneIn(8) ? "" : StrCat(R"(, "a": )", values[random.Below(std::size(values))]);
+      if (!random.OneIn(4)) StrAppend(&field, R"(, "b": )", values[random.Below(6)]);
       collections[i % 2 == 0 ? "" : "b"].emplace_back(
           FromJson(StrCat(R"({"_id": )", i, field, "}")).view().AsDocument());
     }
     const char* const paths[] = {"a", "a.c", "a.0"};
     const char* const path = paths[random.Below(std::size(paths))];
-    for (const char* comparison : {R"("$eq": ["$PATH", "$$v"])", R"("$in": ["$PATH", "$$list"])"}) {
+    for (const char* comparison : {R"("$eq": ["$PATH", "$$v"])", R"("$in": ["$PATH", "$$list"])",
+                                   R"("$and": [{"$eq": ["$b", "$$w"]}, {"$eq": ["$PATH", "$$v"]}])"}) {
       std::string condition = StrCat("{", comparison, "}");
       condition.replace(condition.find("PATH"), 4, path);
-      const auto join = [](const std::string& expression) {
-        return StrCat(R"([{"$lookup": {"from": "b", "let": {"v": "$a", "list": ["$a", 2]}, "as": "r", "pipeline": [)",
-                      R"({"$match": {"$expr": )", expression, "}}]}}]");
+      const char* const firsts[] = {"", R"({"$set": {"x": 1}}, )", R"({"$set": {"a": "$b"}}, )", R"({"$skip": 1}, )"};
+      const char* const first = firsts[random.Below(std::size(firsts))];
+      const auto join = [first](const char* before, const std::string& expression) {
+        return StrCat(R"([{"$lookup": {"from": "b", "let": {"v": "$a", "w": "$b", "list": ["$a", 2]}, "as": "r", )",
+                      R"("pipeline": [)", before, first, R"({"$match": {"$expr": )", expression, "}}]}}]");
       };
+      const char* const uses_variable = R"({"$redact": {"$cond": ["$$v", "$$KEEP", "$$KEEP"]}}, )";
       RangesHost host(collections);
-      ASSERT_EQ(ToText(PullAll(join(condition), &host).value()),
-                ToText(PullAll(join(StrCat(R"({"$or": [)", condition, "]}")), &collections)));
+      ASSERT_EQ(ToText(PullAll(join("", condition), &host).value()),
+                ToText(PullAll(join(uses_variable, condition), &collections)));
     }
     // A batch of one document has no candidates.
     const std::string by_fields =

@@ -45,7 +45,7 @@ TEST(RunTest, ResultsComeInSmallSteps) {
 }
 
 TEST(RunTest, MemoryIsLimitedOverAllStages) {
-  constexpr int64_t kLimit = 1'000'000;
+  constexpr int64_t kLimit = 400'000;
   struct Case {
     const char* pipeline;
     const char* error;  // how it begins; empty: there is none
@@ -76,7 +76,7 @@ TEST(RunTest, MemoryIsLimitedOverAllStages) {
     }
     EXPECT_EQ(status.code(), absl::StatusCode::kResourceExhausted) << c.pipeline;
     EXPECT_THAT(MessageOf(status), testing::StartsWith(c.error));
-    EXPECT_THAT(MessageOf(status), HasSubstr("limit of 1000000 bytes"));
+    EXPECT_THAT(MessageOf(status), HasSubstr("limit of 400000 bytes"));
   }
 }
 
@@ -97,13 +97,26 @@ TEST(RunTest, AResultIsNoLargerThanADocument) {
   const Pipeline pipeline = ParsePipeline(R"([{"$group": {"_id": 1, "all": {"$push": "$s"}}}])").value();
   const std::vector<std::string> documents(3, Builder().Append("s", std::string(6'000'000, 's')).Finish());
   EXPECT_EQ(ToText(RunOver(pipeline, documents)),
-            "stage 1, $group: document has 18000048 bytes, the limit is 16777216");
+            "stage 1, $group: a result has 18000048 bytes, the limit is 16777216");
   EXPECT_TRUE(RunOver(pipeline, {documents[0], documents[1]}).ok());
 
   std::string deeper = "[";
   for (int i = 0; i < 110; ++i) deeper += R"({"$group": {"_id": null, "a": {"$push": "$$ROOT"}}}, )";
   EXPECT_THAT(ToText(RunOver(ParsePipeline(deeper + R"({"$limit": 1}])").value(), {Builder().Finish()})),
               HasSubstr("nested deeper than"));
+}
+
+TEST(RunTest, DocumentsBetweenStagesMayBeLargerThanResults) {
+  const std::vector<std::string> documents(3, Builder().Append("s", std::string(6'000'000, 's')).Finish());
+  for (const char* stages :
+       {R"({"$group": {"_id": 1, "all": {"$push": "$s"}}})", R"({"$set": {"all": ["$s", "$s", "$s"]}}, {"$limit": 1})",
+        R"({"$replaceWith": {"all": ["$s", "$s", "$s"]}}, {"$limit": 1})"}) {
+    const Pipeline::Split split =
+        ParsePipeline(StrCat("[", stages, R"(, {"$replaceWith": {"n": {"$size": "$all"}}}])")).value().SplitForShards();
+    const auto partial = RunOver(Pipeline::FromBson(split.shard.ToBson()).value(), documents);
+    ASSERT_TRUE(partial.ok()) << partial.status();
+    EXPECT_EQ(ToText(RunOver(split.merge, *partial)), ToText(DocumentsOf(R"([{"n": 3}])"))) << stages;
+  }
 }
 
 TEST(RunTest, EachRunHasItsOwnRandomNumbers) {

@@ -6,7 +6,7 @@
 
 #include "common/random.h"
 #include "document/builder.h"
-#include "pipelines.h"
+#include "flows.h"
 
 namespace terrane::query {
 namespace {
@@ -17,6 +17,7 @@ class SpaceInMemory : public SpillSpace {
 
   size_t room = SIZE_MAX;
   size_t written = 0;
+  bool damages = false;
 
  private:
   class File : public SpillFile {
@@ -29,6 +30,7 @@ class SpaceInMemory : public SpillSpace {
     }
     absl::Status Read(int64_t offset, std::span<char> bytes) override {
       EXPECT_EQ(bytes_.copy(bytes.data(), bytes.size(), static_cast<size_t>(offset)), bytes.size());
+      if (space_.damages) ++bytes.back();
       return absl::OkStatus();
     }
 
@@ -62,6 +64,9 @@ TEST(SpillTest, TemporaryFilesChangeNoResult) {
                            "mean": {"$avg": "$_id"}}}, {"$sort": {"first": 1}}])",
           R"([{"$bucketAuto": {"groupBy": "$a", "buckets": 7}}])",
           R"([{"$setWindowFields": {"partitionBy": "$a", "sortBy": {"_id": -1}, "output": {"r": {"$rank": {}}}}}])",
+          R"([{"$setWindowFields": {"partitionBy": {"$mod": ["$a", 2]}, "sortBy": {"_id": 1}, "output": {
+                "all": {"$sum": "$a"}, "rest": {"$avg": "$a", "window": {"documents": [0, "unbounded"]}},
+                "near": {"$count": {}, "window": {"range": [-900, 900]}}, "far": {"$shift": {"output": "$pad", "by": -999}}}}}])",
           R"([{"$densify": {"field": "a", "range": {"step": 1, "bounds": "full"}}}])",
       }) {
     const Pipeline pipeline = ParsePipeline(json).value();
@@ -74,6 +79,29 @@ TEST(SpillTest, TemporaryFilesChangeNoResult) {
     ASSERT_TRUE(spilled.ok()) << json << spilled.status();
     EXPECT_TRUE(*spilled == RunOver(pipeline, documents).value()) << json;
   }
+}
+
+TEST(SpillTest, NoticesADamagedFile) {
+  SpaceInMemory space;
+  space.damages = true;
+  for (const char* json :
+       {R"([{"$sort": {"a": 1}}])", R"([{"$setWindowFields": {"output": {"n": {"$count": {}}}}}])"}) {
+    const RunSettings settings{.max_memory_bytes = kLittleMemory, .check = {}, .spill = &space};
+    EXPECT_THAT(ToText(RunOver(ParsePipeline(json).value(), ManyDocuments(), settings)),
+                testing::EndsWith("a temporary file is damaged"));
+  }
+}
+
+TEST(SpillTest, AWindowGivesALargePartitionLittleByLittle) {
+  SpaceInMemory space;
+  RangesHost host({{"", ManyDocuments()}});
+  const auto results =
+      PullAll(R"([{"$setWindowFields": {"partitionBy": {"$gt": ["$_id", 4000]}, "output": {"n": {"$count": {}}}}},
+      {"$unset": "a"}])",
+              &host, {.max_memory_bytes = kLittleMemory, .check = {}, .spill = &space});
+  ASSERT_TRUE(results.ok()) << results.status();
+  EXPECT_EQ(results->size(), 5000U);
+  EXPECT_EQ(document::FindDirect(results->front(), "n")->AsInt32(), 4001);
 }
 
 TEST(SpillTest, WritesNothingWhileMemoryIsPlenty) {

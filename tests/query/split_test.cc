@@ -10,6 +10,7 @@
 #include "document/builder.h"
 #include "flows.h"
 #include "pipelines.h"
+#include "query/stage.h"
 
 namespace terrane::query {
 namespace {
@@ -72,6 +73,8 @@ std::vector<std::string> RandomDocuments(Random& random) {
     document.Append("_id", i);
     for (const char* name : {"a", "b", "c"}) {
       if (!random.OneIn(5)) document.Append(name, RandomValue(random));
+      // Only large documents are shared between stages.
+      if (random.OneIn(3)) document.Append(StrCat("pad", name), std::string(random.Below(400), name[0]));
     }
     documents.push_back(document.Finish());
   }
@@ -136,17 +139,42 @@ std::string RandomStage(Random& random) {
       R"({"$skip": 1})",
       R"({"$count": "a"})",
       R"({"$sortByCount": "$a"})",
+      R"({"$match": {"$expr": {"$and": [{"$isNumber": "$c"}, {"$ne": ["$a", 1]}, {"$abs": "$c"}]}}})",
+      R"({"$match": {"$expr": {"$add": ["$_id", 1]}}})",
+      R"({"$match": {"padb": {"$exists": false}}})",
+      R"({"$set": {"d": {"$type": "$pada"}, "a": ["$c", "$b", "$padc"]}})",
+      R"({"$project": {"d": 1, "padc": 1, "b": 1}})",
+      R"({"$setWindowFields": {"partitionBy": {"$type": "$c"}, "sortBy": {"b": 1},
+          "output": {"d": {"$first": "$padb"}, "a": {"$rank": {}}}}})",
   };
   if (!random.OneIn(4)) return OneOf(kStages, random);
   return StrCat(R"({"$group": {"_id": )", OneOf({R"("$a")", "null", R"({"k": "$a", "l": "$b"})"}, random),
                 RandomAccumulators(random), "}}");
 }
 
+struct CollectingStage final : Stage {
+  CollectingStage() : Stage(nullptr) {}
+  absl::Status Add(std::string_view document) override {
+    documents.emplace_back(document);
+    return absl::OkStatus();
+  }
+  std::vector<std::string> documents;
+};
+
+// Without rewrites, and with whole documents.
 absl::StatusOr<std::vector<std::string>> RunStageByStage(const std::vector<std::string>& stages,
                                                          std::vector<std::string> documents) {
-  for (const std::string& stage : stages) {
-    TERRANE_ASSIGN_OR_RETURN(const Pipeline pipeline, ParsePipeline(StrCat("[", stage, "]")));
-    TERRANE_ASSIGN_OR_RETURN(documents, RunOver(pipeline, documents));
+  std::vector<Step> steps;
+  for (const std::string& stage : stages) TERRANE_RETURN_IF_ERROR(ParseStage(1, FromJson(stage), kNow, &steps));
+  for (const Step& step : steps) {
+    RunState state(Pipeline(), {.check = {}});
+    CollectingStage results;
+    const std::unique_ptr<Stage> stage = MakeStage(step, &state, &results);
+    for (const std::string& document : documents) TERRANE_RETURN_IF_ERROR(stage->Add(document));
+    for (bool more = true; more;) {
+      TERRANE_ASSIGN_OR_RETURN(more, stage->Next());
+    }
+    documents = std::move(results.documents);
   }
   return documents;
 }
@@ -169,7 +197,7 @@ absl::StatusOr<std::vector<std::string>> RunOverRanges(const Pipeline& pipeline,
 TEST(SplitTest, AllWaysToExecuteGiveTheSameResults) {
   Random random(Seed());
   size_t with_results = 0;
-  for (int round = 0; round < 4000; ++round) {
+  for (int round = 0; round < 2500; ++round) {
     std::vector<std::string> stages;
     for (uint64_t i = random.Below(6); i > 0; --i) stages.push_back(RandomStage(random));
     std::string text = "[";
@@ -179,12 +207,20 @@ TEST(SplitTest, AllWaysToExecuteGiveTheSameResults) {
 
     const absl::StatusOr<Pipeline> pipeline = ParsePipeline(text);
     ASSERT_TRUE(pipeline.ok()) << text << ": " << pipeline.status();
-    const std::string expected = ToText(RunStageByStage(stages, documents));
-    ASSERT_EQ(ToText(RunOver(*pipeline, documents)), expected) << text << " over\n" << ToText(documents);
-    ASSERT_EQ(ToText(RunOverRanges(*pipeline, documents, random)), expected) << text << " over\n" << ToText(documents);
-    with_results += expected.empty() ? 0 : 1;
+    // A rewrite may spare a pipeline an error, but must not cause one.
+    const auto expected = RunStageByStage(stages, documents);
+    if (!expected.ok()) continue;
+    RangesHost host({{"", documents}});
+    for (const auto& results :
+         {RunOver(*pipeline, documents), RunOverRanges(*pipeline, documents, random), PullAll(text, &host)}) {
+      ASSERT_TRUE(results == expected) << text << " over\n"
+                                       << ToText(documents) << "gives\n"
+                                       << ToText(results) << "not\n"
+                                       << ToText(expected);
+    }
+    with_results += expected->empty() ? 0 : 1;
   }
-  EXPECT_GT(with_results, 1000u);
+  EXPECT_GT(with_results, 1000U);
 }
 
 TEST(SplitTest, RewritesAroundOtherCollectionsChangeNoResult) {
@@ -205,10 +241,13 @@ TEST(SplitTest, RewritesAroundOtherCollectionsChangeNoResult) {
       const std::string stage = i == 0            ? OneOf(kJoins, random)
                                 : random.OneIn(3) ? RandomStage(random)
                                                   : OneOf(kAfterJoin, random);
-      collections[""] = PullAll(StrCat("[", stage, "]"), &collections).value();
+      auto next = PullAll(StrCat("[", stage, "]"), &collections);
+      if (!next.ok()) break;
+      collections[""] = *std::move(next);
       StrAppend(&text, i == 0 ? "[" : ", ", stage);
     }
-    ASSERT_EQ(ToText(PullAll(text + "]", &host)), ToText(collections[""])) << text;
+    const auto results = PullAll(text + "]", &host);
+    ASSERT_TRUE(results.ok() && *results == collections[""]) << text << " gives\n" << ToText(results);
   }
 }
 
@@ -238,7 +277,7 @@ TEST(SplitTest, ShardsGiveNoMoreThanTheRestNeeds) {
            {R"([{"$skip": 2}])", "[]"},
            {R"([{"$match": {"a": 1}}, {"$sort": {"a": 1}}])", R"([{"$match": {"a": 1}}])"},
            {R"([{"$sort": {"b": 1}}, {"$skip": 2}, {"$limit": 3}])", R"([{"$sort": {"b": 1}}, {"$limit": 5}])"},
-           {R"([{"$project": {"a": 1}}, {"$limit": 3}, {"$count": "n"}])",
+           {R"([{"$project": {"a": 1}}, {"$limit": 3}, {"$sortByCount": "$a"}])",
             R"([{"$project": {"a": 1}}, {"$limit": 3}])"},
        }) {
     const Pipeline shard = ParsePipeline(c.pipeline).value().SplitForShards().shard;

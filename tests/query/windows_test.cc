@@ -5,6 +5,7 @@
 #include "common/random.h"
 #include "document/builder.h"
 #include "pipelines.h"
+#include "query/step.h"
 
 namespace terrane::query {
 namespace {
@@ -56,43 +57,97 @@ TEST(WindowsTest, MeasuresDatesInUnits) {
       "[null, 2.0, 3.0]");
 }
 
+// In one of three partitions, with gaps in `t`.
+std::vector<std::string> RandomReadings(Random& random) {
+  std::vector<std::string> documents;
+  for (int64_t i = 0, t = 0; i < 30; ++i, t += random.Between(1, 3)) {
+    document::Builder reading = document::Builder().Append("p", i / 14).Append("i", i).Append("t", t);
+    if (!random.OneIn(6)) reading.Append("v", static_cast<int>(random.Below(9)));
+    documents.push_back(reading.Finish());
+  }
+  return documents;
+}
+
 TEST(WindowsTest, ASlidingWindowGivesWhatAGroupOfItsDocumentsGives) {
   Random random(3);
-  std::vector<std::string> documents;
-  documents.reserve(30);
-  for (int i = 0; i < 30; ++i)
-    documents.push_back(document::Builder().Append("t", i).Append("v", static_cast<int>(random.Below(9))).Finish());
-  for (const char* accumulator : {R"("$sum": "$v")", R"("$avg": "$v")", R"("$min": "$v")", R"("$first": "$v")",
-                                  R"("$last": "$v")", R"("$addToSet": "$v")", R"("$lastN": {"n": 3, "input": "$v"})",
-                                  R"("$topN": {"n": 2, "sortBy": {"v": 1}, "output": "$t"})",
-                                  R"("$median": {"input": "$v", "method": "approximate"})"}) {
-    for (int round = 0; round < 10; ++round) {
-      const int64_t first = random.Between(-12, 5);
-      const int64_t last = first + random.Between(0, 15);
-      const std::string window = StrCat(R"([{"$setWindowFields": {"sortBy": {"t": 1}, "output": {"r": {)", accumulator,
-                                        R"(, "window": {"documents": [)", first, ", ", last, "]}}}}}]");
-      const std::vector<std::string> results = RunOver(ParsePipeline(window).value(), documents).value();
-      for (size_t i = 0; i < results.size(); ++i) {
-        const auto place = static_cast<int64_t>(i);
-        const std::string group = StrCat(R"([{"$match": {"t": {"$gte": )", place + first, R"(, "$lte": )", place + last,
-                                         R"(}}}, {"$group": {"_id": 1, "r": {)", accumulator, "}}}]");
-        for (const std::string& expected :
-             RunOver(ParsePipeline(group).value(), documents).value_or(std::vector<std::string>())) {
-          ASSERT_TRUE(Equal(*document::FindDirect(results[i], "r"), *document::FindDirect(expected, "r")))
-              << window << i;
+  for (const char* accumulator :
+       {R"("$sum": "$v")", R"("$avg": "$v")", R"("$min": "$v")", R"("$first": "$v")", R"("$last": "$v")",
+        R"("$push": "$v")", R"("$addToSet": "$v")", R"("$setUnion": {"$range": [0, {"$mod": ["$t", 4]}]})",
+        R"("$concatArrays": {"$range": [0, {"$mod": ["$t", 3]}]})", R"("$firstN": {"n": 3, "input": "$v"})",
+        R"("$lastN": {"n": 3, "input": "$v"})", R"("$minN": {"n": 3, "input": "$v"})",
+        R"("$maxN": {"n": 3, "input": "$v"})", R"("$bottom": {"sortBy": {"v": 1}, "output": "$t"})",
+        R"("$topN": {"n": 2, "sortBy": {"v": 1}, "output": "$t"})",
+        R"("$bottomN": {"n": 4, "sortBy": {"v": -1}, "output": "$t"})",
+        R"("$median": {"input": "$v", "method": "approximate"})",
+        R"("$percentile": {"input": "$v", "p": [0, 0.3, 1], "method": "approximate"})"}) {
+    const Pipeline group = ParsePipeline(StrCat(R"([{"$group": {"_id": 1, "r": {)", accumulator, "}}}]")).value();
+    for (int round = 0; round < 16; ++round) {
+      const std::vector<std::string> documents = RandomReadings(random);
+      constexpr int64_t kFar = 1000;
+      int64_t first = random.Between(-12, 5), last = first + random.Between(0, 15);
+      if (random.OneIn(4)) first = -kFar;
+      if (random.OneIn(4)) last = kFar;
+      const auto end = [](int64_t distance) {
+        return std::abs(distance) == kFar ? R"("unbounded")" : StrCat(distance);
+      };
+      const bool is_range = random.OneIn(2);
+      const std::string window = StrCat(
+          R"([{"$setWindowFields": {"partitionBy": "$p", "sortBy": {"t": 1}, "output": {"r": {)", accumulator,
+          R"(, "window": {")", is_range ? "range" : "documents", R"(": [)", end(first), ", ", end(last), "]}}}}}]");
+      // So little memory has small blocks of rows, which are dropped soon.
+      const std::vector<std::string> results =
+          RunOver(ParsePipeline(window).value(), documents, {.max_memory_bytes = 12'000, .check = {}}).value();
+      ASSERT_EQ(results.size(), documents.size());
+      for (const std::string& result : results) {
+        std::vector<std::string> inside;
+        for (const std::string& other : documents) {
+          const auto distance = [&](const char* field) {
+            return document::FindDirect(other, field)->AsInt64() - document::FindDirect(result, field)->AsInt64();
+          };
+          const int64_t away = distance(is_range ? "t" : "i");
+          if (distance("p") == 0 && away >= first && away <= last) inside.push_back(other);
         }
+        if (inside.empty()) continue;
+        ASSERT_EQ(document::ToCanonicalJson(*document::FindDirect(result, "r")),
+                  document::ToCanonicalJson(*document::FindDirect(RunOver(group, inside).value().at(0), "r")))
+            << window << document::ToRelaxedJson(result);
       }
     }
   }
 }
 
+TEST(WindowsTest, HoldsOnlyItsWindows) {
+  const Pipeline sorted = ParsePipeline(R"([{"$setWindowFields": {"sortBy": {"t": 1}, "output": {
+      "mean": {"$avg": "$t", "window": {"documents": [-5, 2]}}, "sum": {"$sum": "$t", "window": {"range": ["unbounded", 1]}},
+      "slope": {"$derivative": {"input": "$t"}, "window": {"documents": ["unbounded", -1]}},
+      "area": {"$integral": {"input": "$t"}, "window": {"documents": ["unbounded", 0]}},
+      "rank": {"$rank": {}}, "old": {"$locf": "$once"}, "line": {"$linearFill": "$often"},
+      "before": {"$shift": {"output": "$t", "by": -3}}, "few": {"$minN": {"n": 2, "input": "$t"}, "window": {"documents": [-9, 0]}}}}},
+      {"$unset": "pad"}])")
+                              .value();
+  // As if an index gave the order.
+  const Pipeline pipeline = sorted.WithSteps({sorted.steps().begin() + 1, sorted.steps().end()});
+  std::vector<std::string> results;
+  query::Run run(pipeline, {.max_memory_bytes = 20'000, .check = {}},
+                 [&](std::string_view result) { results.emplace_back(result); });
+  for (int t = 0; t < 2000; ++t) {
+    document::Builder reading = document::Builder().Append("t", t).Append("pad", std::string(1000, 'x'));
+    if (t == 0) reading.Append("once", 7);
+    if (t % 3 == 0) reading.Append("often", t);
+    ASSERT_EQ(run.Add(reading.Finish()), absl::OkStatus());
+    ASSERT_GE(std::ssize(results), t - 2);
+  }
+  EXPECT_EQ(document::ToRelaxedJson(results.at(1000)),
+            R"({"t": 1000, "mean": 998.5, "sum": 501501, "slope": 1.0, "area": 5e+05, "rank": 1001, "old": 7, )"
+            R"("line": 1000.0, "before": 997, "few": [991, 992]})");
+}
+
 TEST(WindowsTest, TheWorkDoesNotGrowWithTheWidthOfAWindow) {
-  const std::vector<std::string> documents(10'000, document::Builder().Append("t", 1).Finish());
-  const auto checks = [&](std::string_view first) {
+  const std::vector<std::string> documents(3000, document::Builder().Append("t", 1).Finish());
+  const auto checks = [&](std::string_view accumulator, std::string_view first) {
     int count = 0;
-    const std::string stage =
-        StrCat(R"([{"$setWindowFields": {"sortBy": {"t": 1}, "output": {"r": {"$max": "$t", "window": {"documents": [)",
-               first, ", 0]}}}}}]");
+    const std::string stage = StrCat(R"([{"$setWindowFields": {"sortBy": {"t": 1}, "output": {"r": {)", accumulator,
+                                     R"(, "window": {"documents": [)", first, ", 0]}}}}}]");
     const auto check = [&count] {
       ++count;
       return absl::OkStatus();
@@ -100,7 +155,9 @@ TEST(WindowsTest, TheWorkDoesNotGrowWithTheWidthOfAWindow) {
     EXPECT_TRUE(RunOver(ParsePipeline(stage).value(), documents, {.check = check}).ok());
     return count;
   };
-  EXPECT_LT(checks("-3000"), 2 * checks("-3"));
+  for (const char* accumulator : {R"("$max": "$t")", R"("$addToSet": "$t")", R"("$maxN": {"n": 3, "input": "$t"})",
+                                  R"("$median": {"input": "$t", "method": "approximate"})"})
+    EXPECT_LT(checks(accumulator, "-1000"), 2 * checks(accumulator, "-3")) << accumulator;
 }
 
 TEST(WindowsTest, FillsMissingValues) {
