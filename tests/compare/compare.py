@@ -13,6 +13,7 @@ import tempfile
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
+import cliffs
 import events
 import known
 import recordings
@@ -34,7 +35,7 @@ RECORDED_COMMANDS = 2500
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", required=True, type=Path, metavar="PROGRAM", help="the terrane program; ./dev compare gives it")
-    parser.add_argument("--commands", type=int, metavar="N",
+    parser.add_argument("--commands", "--cases", type=int, metavar="N",
                         help="how many to generate (default 5000; 20000 with --work, --writes, --events)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
     parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
@@ -49,16 +50,20 @@ def parse_arguments() -> argparse.Namespace:
     ending.add_argument("--searches", action="store_true", help="send so many text searches and so many geo searches instead")
     ending.add_argument("--writes", action="store_true", help="send the same writes alone, in bulks and in transactions instead")
     ending.add_argument("--events", action="store_true", help="compare the change events of writes instead")
+    ending.add_argument("--cliffs", action="store_true", help="run cases at two sizes instead, and report those whose CPU time grows "
+                        "faster than on MongoDB; --save gets the findings, and --replay measures them again")
     arguments = parser.parse_args()
     has_own_cases = arguments.searches or arguments.writes or arguments.events
     if has_own_cases and (arguments.replay or arguments.save or arguments.layouts is not USUAL_LAYOUTS):
         parser.error("--searches, --writes and --events take only --commands and --seed")
     if arguments.work and (arguments.replay or arguments.layouts is not USUAL_LAYOUTS):
         parser.error("--work takes neither --replay nor --layouts")
+    if arguments.cliffs and arguments.layouts is not USUAL_LAYOUTS:
+        parser.error("--cliffs takes no --layouts")
     if arguments.commands is None:
         arguments.commands = 20000 if arguments.work or arguments.writes or arguments.events else 5000
     if arguments.commands < 1:
-        parser.error(f"--commands is {arguments.commands}, but must be at least 1")
+        parser.error(f"--commands or --cases is {arguments.commands}, but must be at least 1")
     if not arguments.terrane.is_file() or not os.access(arguments.terrane, os.X_OK):
         parser.error(f"--terrane: {arguments.terrane} is not a program")
     if arguments.save and (arguments.save.is_dir() or not os.access(arguments.save.parent, os.W_OK)):
@@ -138,6 +143,8 @@ def main() -> int:
             return write_forms.run(arguments.terrane, arguments.seed, arguments.commands)
         if arguments.events:
             return events.run(arguments.terrane, arguments.seed, arguments.commands)
+        if arguments.cliffs:
+            return cliffs.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save, arguments.replay)
         if arguments.work:
             return work.run(arguments.terrane, arguments.seed, arguments.commands, arguments.save)
         cases = enumerate(cases_in(arguments.replay)) if arguments.replay else generated_cases(arguments)

@@ -13,7 +13,7 @@ def _page(queries: Queries) -> Pipeline:
     return [{"$sort": queries.sort()}, *({name: dice.randint(1, 5)} for name in dice.some(["$skip", "$limit"], 0, 2))]
 
 
-def _reshape(queries: Queries) -> Document:
+def reshape(queries: Queries) -> Document:
     dice = queries.dice
     array = "$" + dice.pick(*data.ARRAY_PATHS, "mixed", "mixed.x")
     return dict(dice.call(
@@ -25,7 +25,7 @@ def _reshape(queries: Queries) -> Document:
         lambda: {"$project": queries.projection()}))
 
 
-def _accumulator(queries: Queries) -> Document:
+def accumulator(queries: Queries) -> Document:
     dice = queries.dice
     ranking = {"sortBy": {dice.choice(data.SCALAR_PATHS): dice.pick(1, -1), "_id": 1}, "output": field(dice)}
     return dict(dice.call(
@@ -40,15 +40,15 @@ def _accumulator(queries: Queries) -> Document:
 
 def _group(queries: Queries) -> Pipeline:
     dice = queries.dice
-    outputs = {f"out{number}": _accumulator(queries) for number in range(dice.randint(0, 3))}
+    outputs = {f"out{number}": accumulator(queries) for number in range(dice.randint(0, 3))}
     group = {"$group": {"_id": dice.pick(None, "$state", "$region", field(dice), safe(dice)), **outputs}}
     after = dice.pick([], [], [{"$sort": {"_id": dice.pick(1, -1)}}, {"$limit": 3}], [{"$match": {"out0": {"$gt": 1}}}])
     return [*dice.pick([], [{"$sort": queries.sort()}]), group, *after]
 
 
-def _summary(queries: Queries) -> Pipeline:
+def summary(queries: Queries) -> Pipeline:
     dice = queries.dice
-    output = dice.maybe(0.5, output={"out": _accumulator(queries)})
+    output = dice.maybe(0.5, output={"out": accumulator(queries)})
     return [dice.pick({"$count": "total"}, {"$sortByCount": field(dice)},
                       {"$bucket": {"groupBy": dice.pick("$price", "$mixed"), "boundaries": [0, 2, 5.5, 100], "default": "other", **output}},
                       {"$bucketAuto": {"groupBy": "$" + dice.choice(data.SCALAR_PATHS), "buckets": dice.randint(1, 4), **output}})]
@@ -81,10 +81,10 @@ def pipeline(queries: Queries) -> Pipeline:
         return [*stages, {"$project": {"out": Expressions(dice, dice.pick(1, 1, 2, 2, 3)).output()}}]
     if dice.chance(0.2):
         stages += _page(queries)
-    stages += dice.several(lambda: _reshape(queries), 0, 2)
+    stages += dice.several(lambda: reshape(queries), 0, 2)
     if dice.chance(0.75):
-        return [*stages, *dice.pick(_group, _group, _group, _group, _group, _page, _page, _summary, _summary, _window, _lookup)(queries)]
-    return [*stages, dice.call(lambda: {"$match": queries.filter()}, lambda: _reshape(queries),
+        return [*stages, *dice.pick(_group, _group, _group, _group, _group, _page, _page, summary, summary, _window, _lookup)(queries)]
+    return [*stages, dice.call(lambda: {"$match": queries.filter()}, lambda: reshape(queries),
                                lambda: {"$replaceWith": {"$mergeObjects": [{"out": safe(dice)}, "$ship"]}},
                                lambda: {"$unionWith": {"coll": COLLECTION, "pipeline": [{"$match": queries.filter()}]}},
-                               lambda: {"$facet": {"page": _page(queries), "summary": _summary(queries)}})]
+                               lambda: {"$facet": {"page": _page(queries), "summary": summary(queries)}})]

@@ -11,7 +11,7 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from planting import line_after, plant  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
-PATCHES = {patch.stem: patch for patch in sorted(HERE.glob("planted/*.patch"))}
+PATCHES = {patch.stem: patch for patch in sorted(HERE.glob("planted/*.patch")) if line_after("mistake: ", patch.read_text())}
 RELINKED = ("bin/terrane-shard", "bin/terrane-proxy")
 
 

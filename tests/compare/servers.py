@@ -5,6 +5,7 @@ import os
 import subprocess
 import sys
 import tempfile
+import time
 from collections.abc import Iterator
 from pathlib import Path
 
@@ -14,7 +15,7 @@ from database import Database
 from values import Document
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
-from mongodb_servers import ServerError, mongodb_servers  # noqa: E402
+from mongodb_servers import START_SECONDS, ServerError, dying_with_parent, mongodb_servers, reserved_port  # noqa: E402
 
 
 def _scratch() -> Path:
@@ -45,6 +46,25 @@ def terrane_uri(program: Path, shards: int = 2) -> Iterator[str]:
 def terrane_cluster(program: Path) -> Iterator[Database]:
     with terrane_uri(program) as uri, contextlib.closing(Connection("Terrane", uri)) as connection:
         yield Database(connection)
+
+
+@contextlib.contextmanager
+def terrane_node(program: Path) -> Iterator[tuple[str, int]]:
+    """The URI and the process id of `terrane serve`, which has all roles in one process."""
+    with contextlib.ExitStack() as stack:
+        directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="terrane-compare-", dir=_scratch())))
+        own, mongo = (f"127.0.0.1:{stack.enter_context(reserved_port())}" for _ in range(2))
+        log = directory / "log"
+        command = dying_with_parent(program.resolve(), "serve", "--dir", directory / "node", "--listen", own, "--mongo-listen", mongo,
+                                    "--http-listen", "off")
+        node = stack.enter_context(subprocess.Popen(command, stdout=stack.enter_context(log.open("wb")), stderr=subprocess.STDOUT))
+        stack.callback(node.kill)
+        deadline = time.monotonic() + START_SECONDS
+        while " serves at " not in log.read_text(errors="replace"):
+            if node.poll() is not None or time.monotonic() > deadline:
+                raise ServerFailure(f"{program} serve did not start. {log.read_text(errors='replace')[-1000:]}")
+            time.sleep(0.1)
+        yield f"mongodb://{mongo}/", node.pid
 
 
 @contextlib.contextmanager

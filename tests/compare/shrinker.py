@@ -14,7 +14,7 @@ MOST_ATTEMPTS = 400
 REQUIRED = {"cursor", "key", "pipeline", "updates", "deletes", "documents", "q", "u", "update", "remove", "input", "in", "as", "from"}
 
 
-def _shorter(elements: list[Any]) -> Iterator[list[Any]]:
+def shorter(elements: list[Any]) -> Iterator[list[Any]]:
     """Leaves out everything, then halves, quarters and so on."""
     size = len(elements)
     while size:
@@ -33,13 +33,13 @@ def _operands(value: Document) -> Iterator[Any]:
                     yield operand
 
 
-def _simpler(value: Any, whole: bool = False) -> Iterator[Any]:
+def simpler_values(value: Any, whole: bool = False) -> Iterator[Any]:
     """`whole` marks a stage or an update, whose operands cannot stand alone."""
     if isinstance(value, list):
         for index in range(len(value)):
             yield value[:index] + value[index + 1:]
         for index, element in enumerate(value):
-            yield from ([*value[:index], simpler, *value[index + 1:]] for simpler in _simpler(element, whole))
+            yield from ([*value[:index], simpler, *value[index + 1:]] for simpler in simpler_values(element, whole))
     elif is_document(value):
         if not whole:
             yield from _operands(value)
@@ -47,7 +47,7 @@ def _simpler(value: Any, whole: bool = False) -> Iterator[Any]:
             yield from ({key: inner for key, inner in value.items() if key != name} for name in value if name not in REQUIRED)
         for name, inner in value.items():
             if name != "$literal":
-                yield from ({**value, name: simpler} for simpler in _simpler(inner, name in ("pipeline", "u", "update")))
+                yield from ({**value, name: simpler} for simpler in simpler_values(inner, name in ("pipeline", "u", "update")))
 
 
 def _plainer_collection(case: Case) -> Iterator[Case]:
@@ -57,15 +57,15 @@ def _plainer_collection(case: Case) -> Iterator[Case]:
 
 
 def _fewer_documents(case: Case) -> Iterator[Case]:
-    return (replace(case, documents=documents) for documents in _shorter(case.documents) if documents or len(case.documents) == 1)
+    return (replace(case, documents=documents) for documents in shorter(case.documents) if documents or len(case.documents) == 1)
 
 
 def _fewer_indexes(case: Case) -> Iterator[Case]:
-    return (replace(case, indexes=indexes) for indexes in _shorter(case.indexes))
+    return (replace(case, indexes=indexes) for indexes in shorter(case.indexes))
 
 
 def _simpler_command(case: Case) -> Iterator[Case]:
-    return (replace(case, command=command) for command in _simpler(case.command) if case.verb in command)
+    return (replace(case, command=command) for command in simpler_values(case.command) if case.verb in command)
 
 
 def _simpler_documents(case: Case) -> Iterator[Case]:
@@ -74,7 +74,7 @@ def _simpler_documents(case: Case) -> Iterator[Case]:
     yield replace(case, documents=[{name: value for name, value in document.items() if name in needed or name in mentioned}
                                    for document in case.documents])
     for index, document in enumerate(case.documents):
-        for simpler in _simpler(document):
+        for simpler in simpler_values(document):
             if all(simpler.get(name) is document.get(name) for name in needed):
                 yield replace(case, documents=[*case.documents[:index], simpler, *case.documents[index + 1:]])
 

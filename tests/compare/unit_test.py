@@ -1,18 +1,24 @@
 """Tests of the comparison's own parts. They need no server."""
 import itertools
+import math
+import re
 import tempfile
 import unittest
+from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
 import bson
 
+import generate_costs
 import generate_data
 import recordings
 from cases import Case
 from codec import decode, encode
 from comparison import Difference, compare
+from cost_cases import COUNT, NUMBERS, POSITION, CostCase, Sizes
+from cost_verdicts import CLIFF, COSTLY, MONGODB, REFUSAL, Hunt, Outcome, Times
 from generate import generate
 from known import Known
 from promises import promises_of
@@ -114,6 +120,87 @@ class KnownTest(unittest.TestCase):
     def test_refuses_wide_or_misspelt_entries(self) -> None:
         for rest in "", 'terane = "2"', 'terrane = "("':
             self.assertRaisesRegex(ValueError, "entry one", Known, self.ENTRY + rest)
+
+
+class HuntTest(unittest.TestCase):
+    """The servers are formulas. MongoDB's cost is linear in everything."""
+    STAGES: list[Document] = [{"$match": {"a": {"$gt": 1}}}, {"$project": {"out": {"$add": [1, {"$size": "$b"}]}}}, {"$limit": 5}]
+    CASE = CostCase(INDEXES, {"aggregate": "c", "pipeline": STAGES, "cursor": {}})
+
+    def hunt(self, terrane: Callable[[CostCase, Sizes, float], Outcome], *cases: CostCase) -> Hunt:
+        def run(server: str, case: CostCase, sizes: Sizes) -> Outcome:
+            linear = 0.2 + sizes.documents * (1 + sizes.words / 1000 + sizes.elements / 10) / 1000
+            return linear if server == MONGODB else terrane(case, sizes, linear)
+
+        hunt = Hunt(run)
+        for case in cases or [self.CASE]:
+            hunt.examine(case)
+        return hunt
+
+    def test_tells_growth_from_a_high_cost_and_from_noise(self) -> None:
+        for terrane, mongodb, verdict in [
+                ((1, 200), (1, 16), CLIFF), ((1, 16), (0.5, 0.5), CLIFF), ((30, 9000), (1, 16), CLIFF),
+                ((8, 128), (1, 16), COSTLY), ((40, math.nan), (1, math.nan), COSTLY),
+                ((3, 48), (1, 16), None), ((1, 200), (1, 200), None),
+                ((0.1, 16), (3, 18), None),  # it only begins lower
+                ((0.1, 2.5), (0.1, 0.1), None),
+                ((1, 200), (1, math.nan), None)]:
+            self.assertEqual(Times(terrane, mongodb).verdict, verdict, (terrane, mongodb))
+
+    def test_shrinks_a_cliff_and_counts_its_like(self) -> None:
+        def terrane(case: CostCase, sizes: Sizes, linear: float) -> float:
+            has_cause = "$size" in case.features and INDEXES[1] in case.indexes
+            return linear + has_cause * sizes.documents * sizes.elements**2 / 1e5
+
+        hunt = self.hunt(terrane, self.CASE, replace(self.CASE, command={**self.CASE.command, "pipeline": self.STAGES[1:]}))
+        found, = hunt.findings
+        self.assertEqual((found.times.verdict, found.dimension, found.similar, found.case.indexes), (CLIFF, "array", 1, [INDEXES[1]]))
+        self.assertEqual(found.case.command["pipeline"], [{"$project": {"out": {"$size": "$b"}}}])
+        self.assertIn("cost grows faster than on MongoDB: 1", hunt.report())
+
+    def test_outlasts_background_work(self) -> None:
+        """It meets every other run at the large size, or the whole first confirmation."""
+        disturbances: list[Callable[[int], bool]] = [lambda run: run % 2 == 0, lambda run: run < 4]
+        for is_disturbed in disturbances:
+            runs = itertools.count()
+            hunt = self.hunt(lambda _, sizes, linear: linear + 500 * (sizes.documents > 1000 and is_disturbed(next(runs))))
+            self.assertEqual(hunt.findings, [])
+            self.assertGreater(next(runs), 3)
+
+    def test_reports_only_a_refusal_that_depends_on_the_size(self) -> None:
+        found, = self.hunt(lambda _, sizes, linear: "too large" if sizes.words > 1000 else linear).findings
+        self.assertEqual((found.times.verdict, found.dimension), (REFUSAL, "document"))
+        hunt = self.hunt(lambda *_: "unknown operator")
+        self.assertEqual((hunt.findings, hunt.failed), ([], 1))
+
+    def test_spares_the_large_size_if_the_small_one_is_dear(self) -> None:
+        def terrane(_: CostCase, sizes: Sizes, linear: float) -> float:
+            self.assertLess(sizes.elements, 1000)
+            return 30 if sizes.elements == 100 else linear
+
+        self.assertEqual([one.times.verdict for one in self.hunt(terrane).findings], [COSTLY])
+
+    def test_lists_and_statements_follow_the_size(self) -> None:
+        case = CostCase([], {"update": "c", "updates": [{"q": {"a": POSITION, "b": {"$in": NUMBERS}}, "u": {"$inc": {"n": COUNT}}}]})
+        last = case.command_for(Sizes(listed=3))["updates"][-1]
+        self.assertEqual((last["q"]["a"], sorted(last["q"]["b"]["$in"]), last["u"]), (2, [0, 1, 2], {"$inc": {"n": 3}}))
+        self.assertEqual((case.dimensions[-1], self.CASE.dimensions[-1]), ("list", "array"))
+
+    def test_the_generator_composes_what_has_been_costly(self) -> None:
+        lines = [text(vars(case)).replace('"', "") for case in itertools.islice(generate_costs.generate(1), 5000)]
+        for kind in [
+                r"\$avg: \S+ window: \{documents: \[-5.*\$limit", r"\$fill", r"\$addToSet: .*\$size: \$out", r"\{text: 1\}.*insert",
+                r"serial: <position>.*in_transaction: true", r"time_series: true",
+                r"pipeline: \[\{\$sort: \{([\w.]+): -?1, (\w+): -?1\}\}, \{\$group: \{_id: \$\1, out: \{\$last: \$\2\}",
+                r"filter: \{(when|serial): \{\$gte: [^,]*, limit: 1\}", r"q: \{(when|serial): \{\$gte",
+                r"filter: \{(\w+): \{\$gte: [^,]*, projection: \{_id: 0, \1: 1\}", r"\{text: text\}.*\$inc",
+                r"pipeline: \[\{\$match: \{\$expr: \{\$and: \[\{\$eq: \[\$(region|state), \S+ \{\$eq",
+                r"\$map: .*in: \{\$arrayElemAt: \[\$\w+, \$\$this", r"\$reduce: .*\$concatArrays: \[\$\$value",
+                r"pipeline: \[\{\$set: \{new0: \S+ \{\$match: \{\$expr: \{\$eq", r"\$unwind: \S+ \{\$group", r"new7",
+                r"\$lookup: .*pipeline: \[\{\$group", r"\$setIsSubset: \[[^<{]*<numbers>", r"\$indexOfArray: \[<",
+                r"\$minN: \{[^}]*\}, window: \{documents: \[0, <count>", r"\$in: <numbers>", r"skip: 80",
+                r"key: \{scores: 1\}.*\$push: \{scores"]:
+            self.assertTrue(any(map(re.compile(kind).search, lines)), kind)
 
 
 class FormatTest(unittest.TestCase):
