@@ -9,7 +9,6 @@
 // After an error the flow is over. Not thread-safe. Waits for nothing but temporary files.
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -83,8 +82,6 @@ class FlowHost {
   virtual std::string PreferredOrder(const std::string& /*collection*/, const SortedRead& /*read*/) const { return ""; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
-  // No stage asks this.
-  virtual std::chrono::nanoseconds Now() const { return {}; }
   // How many documents and index entries the shards have examined for the pages that the flow has asked for. Only for
   // choosing the cheaper of two ways to the same results.
   virtual int64_t Examined() const { return 0; }

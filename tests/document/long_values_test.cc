@@ -21,7 +21,7 @@ TEST(LongValuesTest, AnEntryHasTheBeginningAndAHashThatNeverChanges) {
   const std::string values = index.EntriesOf(document).value().values.at(0);
   ASSERT_EQ(StoredValueSize(values, /*inverted=*/false), kShortenedValueBytes);
   EXPECT_EQ(values.substr(0, kWholeValueBytes), EncodeKey(text).substr(0, kWholeValueBytes));
-  EXPECT_EQ(absl::BytesToHexString(values.substr(kWholeValueBytes, 16)), "HASH");
+  EXPECT_EQ(absl::BytesToHexString(values.substr(kWholeValueBytes, 16)), "2cde33d627cb1afac5ef0ce3f9bef353");
   EXPECT_EQ(values.substr(kShortenedValueBytes), EncodeKey(Value::Int32(7)));
   EXPECT_EQ(index.WholeValue(document, values.substr(0, kShortenedValueBytes)), EncodeKey(text));
   EXPECT_EQ(index.Describe(values), R"j({"text": "(a value of more than 16 KiB)", "n": 7})j");

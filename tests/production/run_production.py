@@ -58,6 +58,7 @@ import ordered_inserts
 import outside_servers
 import partial_restores
 import patterns
+import pipeline_limits
 import placement
 import queries
 import reads
@@ -206,6 +207,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TimeSeriesHoldWhereverTheDataGoes": time_series.hold_wherever_the_data_goes,
     "ConvertsIndexesLikeMongodb": unique_conversion.answers_like_mongodb,
     "ConversionLetsNoDuplicateIn": unique_conversion.lets_no_duplicate_in_through_moves_and_failovers,
+    "PipelinesHoldOnlyWhatTheyNeed": pipeline_limits.hold_only_what_they_need,
+    "PipelinesReadLittleOnSeveralShards": pipeline_limits.read_little_on_several_shards,
     "SortsOnceWithoutAnIndex": reads.sorts_once_without_an_index,
     "SortsMoreThanFitsIntoMemory": reads.sorts_more_than_fits_into_memory,
     "ReadsOnlyWhatIndexesName": reads.reads_only_what_indexes_name,

@@ -196,10 +196,11 @@ absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Readin
   request.set_pipeline(reading->part.ToBson());
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
-  const auto explain = [plans = statement.plans](v1::ShardAggregateResponse& page) {
+  const auto note_work = [plans = statement.plans, examined = examined_](v1::ShardAggregateResponse& page) {
+    *examined += page.work().keys() + page.work().documents();
     if (plans != nullptr) plans->Add(page.plans());
   };
-  reading->range_walk = RangeWalk::Make(std::move(settings), kAggregate, std::move(request), explain);
+  reading->range_walk = RangeWalk::Make(std::move(settings), kAggregate, std::move(request), note_work);
   return absl::OkStatus();
 }
 
@@ -214,7 +215,10 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   request.set_limit(read.limit);
   request.set_projection(read.projection);
   // $sort keeps ties in key order. Drivers do not expect that.
-  if (!context_.search.of_driver()) request.mutable_order()->set_fields(read.sort);
+  if (!context_.search.of_driver()) {
+    request.mutable_order()->set_fields(read.sort);
+    request.mutable_order()->set_descending_keys(read.descending_keys);
+  }
   if (!read.preferred.empty()) PreferOrder(read.preferred, &request);
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
@@ -225,8 +229,10 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
 }
 
 void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
-  const auto take = [this, reading, quick_bytes = quick_bytes_]<typename Page>(absl::StatusOr<Page> answer) {
+  const auto take = [this, reading, quick_bytes = quick_bytes_,
+                     examined = examined_]<typename Page>(absl::StatusOr<Page> answer) {
     if constexpr (std::is_same_v<Page, SortedPage>) {
+      if (answer.ok()) *examined += answer->examined;
       if (answer.ok() && answer->no_order) answer = query::NoOrder();
     }
     const int64_t bytes = answer.ok() && quick_bytes > 0 ? InputBytesOf(answer->documents) : quick_bytes;

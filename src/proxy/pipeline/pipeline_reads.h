@@ -1,6 +1,7 @@
 // Reads the collections of a pipeline from the shards, page by page, as its flow asks for them.
 #pragma once
 
+#include <atomic>
 #include <map>
 #include <memory>
 #include <string>
@@ -24,7 +25,7 @@ class PipelineReads final : public query::FlowHost {
   bool HasHintedOrder(const std::string& collection) const override;
   std::string PreferredOrder(const std::string& collection, const query::SortedRead& read) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
-  MonotonicTime Now() const override { return context_.statement.clock().Now(); }
+  int64_t Examined() const override { return *examined_; }
   bool WantsPause() override;
 
   // Call it before each series of pulls.
@@ -58,6 +59,8 @@ class PipelineReads final : public query::FlowHost {
   // The views are those of one moment, so they have no cycle.
   std::shared_ptr<const routing::ChunkMap> views_;
   std::string source_;  // the collection below the pipeline's own view; empty: it has none
+  // Answers add to it on their threads.
+  const std::shared_ptr<std::atomic<int64_t>> examined_ = std::make_shared<std::atomic<int64_t>>(0);
   MonotonicTime turn_ends_;
   bool has_paused_ = false;
 };

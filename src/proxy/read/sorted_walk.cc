@@ -109,6 +109,7 @@ void SortedWalk::Take(CallEnd how, const absl::Status& status, v1::ShardSortedRe
   }
   std::lock_guard lock(mutex_);
   error_.Update(damage);
+  examined_ += page->work().keys() + page->work().documents();
   const bool is_too_old =
       absl::IsUnimplemented(status) || (request_.sort().empty() && !last_ && absl::IsInvalidArgument(status));
   if (is_too_old || page->no_order()) {
@@ -153,7 +154,7 @@ bool SortedWalk::Divide() {
 
 // Takes the next documents, as far as they are known.
 SortedPage SortedWalk::Merge() {
-  SortedPage page{.skips = skip_ > 0};
+  SortedPage page{.skips = skip_ > 0, .examined = std::exchange(examined_, 0)};
   std::vector<SortedPart*> heap;
   for (SortedPart& part : parts_) {
     if (IsMissing(part)) return page;

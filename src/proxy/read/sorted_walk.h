@@ -18,6 +18,7 @@ struct SortedPage {
   bool is_last = false;
   bool skips = false;     // documents are still to be skipped
   bool no_order = false;  // only for the first page: the caller must sort
+  int64_t examined = 0;   // entries and documents that the shards have read since the last page
 };
 
 // No request is running between two calls of Next.
@@ -62,6 +63,7 @@ class SortedWalk : public std::enable_shared_from_this<SortedWalk> {
   std::mutex mutex_;             // for what follows
   absl::Status error_;
   bool no_order_ = false;
+  int64_t examined_ = 0;
   std::optional<v1::SortedOrder> order_chosen_;
 };
 

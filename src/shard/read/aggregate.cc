@@ -6,6 +6,7 @@
 #include "query/light.h"
 #include "query/needs.h"
 #include "query/run.h"
+#include "query/step.h"
 #include "shard/read/count.h"
 #include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
@@ -91,10 +92,21 @@ class PipelinePage {
     return Check();
   }
 
+  // As search::Query::fields. A group takes its fields by their names; other steps show their order.
+  std::optional<std::vector<std::string>> FieldsToRead(const v1::SearchOptions& options) const {
+    const document::FieldSet fields = query::FieldsNeededBy(pipeline_.steps());
+    if (fields.is_all()) return std::nullopt;
+    const bool only_groups =
+        pipeline_.steps().size() == needs_.matches.steps + 1 && pipeline_.steps().back().name == "$group";
+    return only_groups || fields.names().size() <= 1 || options.in_index_order() ? std::optional(fields.names())
+                                                                                 : std::nullopt;
+  }
+
   void TellNeeds(SearchRequest* wanted) const {
     search::Query& query = wanted->query;
     query.keeps_failures = needs_.matches.has_expressions;
     query.limit = needs_.limit;
+    query.fields = FieldsToRead(*wanted->options);
     if (needs_.streams) query.page_bytes = kUsualPageBytes;
     if (!needs_.streams) wanted->most_read_bytes = INT64_MAX;  // each page sends all its groups
     const bool of_elements = needs_.ignores_order && !wanted->options->distinct().empty();
