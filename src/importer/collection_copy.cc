@@ -234,9 +234,14 @@ class CollectionCopy {
     return absl::OkStatus();
   }
 
+  // Drivers do not see the index that a time series has by itself.
+  static bool StandsFor(const v1::ListIndexesResponse& list, const v1::IndexInfo& one, const v1::Index& wanted) {
+    return IndexesAgree(one.index(), wanted) && !document::IsTimeIndex(list.kind(), one.index().name());
+  }
+
   // Returns the definition to wait for.
   absl::StatusOr<v1::Index> BeginIndex(const v1::Index& index, const v1::ListIndexesResponse& present) {
-    const auto agrees = [&](const v1::IndexInfo& info) { return IndexesAgree(info.index(), index); };
+    const auto agrees = [&](const v1::IndexInfo& info) { return StandsFor(present, info, index); };
     if (options_.compare_only || std::ranges::any_of(present.indexes(), agrees)) return index;
     v1::CreateIndexRequest request;
     request.set_collection(name_);
@@ -251,8 +256,8 @@ class CollectionCopy {
     while (true) {
       TERRANE_RETURN_IF_ERROR(CheckInterrupt());
       TERRANE_ASSIGN_OR_RETURN(const v1::ListIndexesResponse list, target_.ListIndexes(name_, Call()));
-      const auto found = std::ranges::find_if(
-          list.indexes(), [&](const v1::IndexInfo& info) { return IndexesAgree(info.index(), index); });
+      const auto found =
+          std::ranges::find_if(list.indexes(), [&](const v1::IndexInfo& info) { return StandsFor(list, info, index); });
       if (found == list.indexes().end()) return NotFound("no index here has its key and options");
       if (found->index().state() == v1::Index::READY) return absl::OkStatus();
       if (found->index().state() == v1::Index::FAILED) {

@@ -38,6 +38,7 @@ Task Find(Command& command) {
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   const bool tails = arguments.Flag("tailable"), awaits = arguments.Flag("awaitData");
   if (awaits && !tails) arguments.Fail(Error(Code::kFailedToParse, "awaitData needs tailable"));
+  if (tails || FirstField(find.sort()).name == document::kInsertionField) arguments.Refuse({"min", "max"});
   arguments.Refuse({"returnKey", "showRecordId"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (tails) co_return co_await AnswerWithTail(command, find, options, awaits);

@@ -1,4 +1,7 @@
 // The beginning of a pipeline whose collection is on the shards.
+#include <algorithm>
+#include <span>
+
 #include "common/status.h"
 #include "document/search/ranked_filter.h"
 #include "query/needs.h"
@@ -26,13 +29,27 @@ std::unique_ptr<Source> OpenInKeyOrder(const Pipeline& pipeline, const std::stri
   return PipeThrough(split.merge, state->host->Read(collection, split.shard), state);
 }
 
-// For a pipeline that does not begin with a sort. Shards that group or sort do better in key order.
+// Whether the proxy can take this step over from the shards at no cost.
+bool OnlyChooses(const Step& step) {
+  if (step.name != "$project") return step.As<Skip>() != nullptr || step.As<Limit>() != nullptr;
+  for (const document::Field& field : document::Fields(step.operand.view().AsDocument())) {
+    const bool is_flag = field.value.type() == document::Type::kBool || field.value.IsNumber();
+    if (!is_flag || (!document::IsTrue(field.value) && field.name != "_id")) return false;
+  }
+  return true;
+}
+
+// For a pipeline that does not begin with a sort. In an order, the shards only filter. So work stays in key order.
 bool TakesOrderOfIndex(const Pipeline& pipeline, const std::string& collection, const FlowHost& host,
                        SortedRead* read) {
   if (host.HasHintedOrder(collection)) return !NeedsOf(pipeline.SplitForShards().shard).ignores_order;
-  if (FirstMatchesOf(pipeline).steps == 0) return false;
-  const Needs needs = NeedsOf(pipeline.SplitForShards().shard);
-  if (needs.streams && needs.sample == 0) read->preferred = host.PreferredOrder(collection, *read);
+  const auto sorts = [](const Step& step) { return step.As<Sort>() != nullptr; };
+  if (FirstMatchesOf(pipeline).steps == 0 || std::ranges::any_of(pipeline.steps(), sorts)) return false;
+  const Pipeline part = pipeline.SplitForShards().shard;
+  const Needs needs = NeedsOf(part);
+  const bool is_light =
+      needs.limit > 0 || std::ranges::all_of(std::span(part.steps()).subspan(needs.matches.steps), OnlyChooses);
+  if (needs.streams && is_light) read->preferred = host.PreferredOrder(collection, *read);
   return !read->preferred.empty();
 }
 

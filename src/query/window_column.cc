@@ -136,9 +136,11 @@ absl::StatusOr<WindowColumn::Point> WindowColumn::PointOf(size_t row, bool is_da
 }
 
 WindowRows::Cell WindowColumn::GivenInput(size_t row) const {
-  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> input, rows_.Input(row, column_));
+  WindowRows::Cell cell = rows_.Input(row, column_);
+  if (!cell.ok()) return cell;
+  std::optional<Value>& input = *cell;
   if (input && (input->type() == Type::kNull || input->type() == Type::kUndefined)) input.reset();
-  return input;
+  return cell;
 }
 
 // For an integral, the value of a row is the area between it and the row before.

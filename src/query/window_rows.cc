@@ -74,8 +74,8 @@ WindowRows::Cell WindowRows::Read(size_t number) {
 }
 
 absl::StatusOr<bool> WindowRows::IsTied(size_t row) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> is_tied, Read(row * width_ + 1));
-  return is_tied->view().AsBool();
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view cell, cells_.Get(row * width_ + 1));
+  return ValueView(document::Type::kBool, cell.substr(1)).AsBool();
 }
 
 }  // namespace terrane::query

@@ -77,6 +77,12 @@ class Choice final : public Search {
     return a && (!b || Compare(a->view(), b->view(), plans_->order.descending_keys) > 0);
   }
 
+  bool GivesUpOrder() const {
+    const auto is_other_index = [](const auto& trial) { return trial->plan().sorts && trial->plan().helps; };
+    return plans_->query.prefers_order && !source_.after && std::ranges::any_of(trials_, is_other_index) &&
+           std::ranges::any_of(trials_, [](const auto& trial) { return trial->is_wasteful(); });
+  }
+
   Step Choose() {
     int64_t least = Trial::kHopeless;
     for (const auto& trial : trials_) {
@@ -86,7 +92,7 @@ class Choice final : public Search {
       least = cost;
       current_ = trial.get();
     }
-    if (least == Trial::kHopeless) return Step::kStuck;
+    if (least == Trial::kHopeless || (!current_->has_ended() && GivesUpOrder())) return Step::kStuck;
     const Plan& plan = current_->plan();
     steps_left_ = 0;
     // However small the limit is, only the size says what a sort of all documents costs.

@@ -27,7 +27,8 @@ bool AddReadPaths(const document::FilterNode& node, std::vector<std::string>* pa
   using enum document::FilterNode::Kind;
   if (node.is_logical())
     return std::ranges::all_of(node.children, [paths](const auto& child) { return AddReadPaths(*child, paths); });
-  if (node.expression) return AddReadPaths(node.expression->fields(), paths);
+  // $rand takes its seed from the whole document.
+  if (node.expression) return !node.expression->uses_random() && AddReadPaths(node.expression->fields(), paths);
   const bool reads_more = node.kind == kSchema || node.kind == kProperty || node.kind == kText || node.kind == kNear ||
                           node.kind == kRegion;
   return !reads_more && AddReadPath(node.path, paths);

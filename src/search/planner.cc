@@ -103,7 +103,7 @@ class Planner {
   // If all matches are read at once, all entries of an index may cost less than all documents.
   bool MayReadWhole(const Index& index) const {
     return read_ && !read_->empty() && query_.limit == 0 && query_.page_bytes == 0 && !sorted() &&
-           Cover::Of(index, *read_).has_value();
+           index.types != document::kAnyValueTypes && Cover::Of(index, *read_).has_value();
   }
 
   bool MayServe(const Index& index, const Conditions& conditions) const {

@@ -40,6 +40,8 @@ struct Query {
   // A sort keeps at most so much. Then the search is stuck, and a new one must continue it.
   int64_t sort_bytes = int64_t{16} << 20;
   bool keeps_failures = false;  // a document for which $expr fails is a match
+  // The caller can do without the order. A search that begins gets stuck if the order costs much, and another index helps.
+  bool prefers_order = false;
   // Set: the caller reads only these paths of a match, in any order. So an index entry may stand for the document.
   std::optional<std::vector<std::string>> fields;
 };

@@ -29,6 +29,11 @@ class Trial {
   int64_t Cost(const CopySize* size) const;
   // Whether a page of this plan can end at any time.
   bool can_pause() const { return plan_.kind == Plan::Kind::kStream && !plan_.sorts; }
+  // Whether it has the order, but has passed over far more entries than it has found matches.
+  bool is_wasteful() const {
+    constexpr int64_t kHarmlessEntries = 1000, kEntriesForAMatch = 20;
+    return can_pause() && context_.entries > kHarmlessEntries + kEntriesForAMatch * std::ssize(kept_);
+  }
   const std::optional<Place>& reached() const { return reached_; }
 
   // For the winner: first the matches of the trial, then the others.

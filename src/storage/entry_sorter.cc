@@ -23,7 +23,7 @@ namespace terrane::storage {
 namespace {
 
 // A record is: index (1), values, shard key, id, size of values (2), size of shard key (4).
-constexpr size_t kSizesOfRecord = sizeof(uint16_t) + sizeof(uint32_t);
+constexpr size_t kSizesOfRecord = 2 * sizeof(uint32_t);
 constexpr size_t kRunBlock = size_t{4} << 10;
 
 template <typename Number>
@@ -121,7 +121,7 @@ absl::Status EntrySorter::Add(const Entry& entry) {
   if (arena_.empty()) arena_.reserve(memory_);  // the pages cost nothing until they are written
   references_.push_back({.offset = static_cast<uint32_t>(used_), .size = static_cast<uint32_t>(size)});
   used_ = JoinAt(used_, &arena_, NativeBytes<uint8_t>(entry.index), entry.values, entry.shard_key, entry.id,
-                 NativeBytes<uint16_t>(entry.values.size()), NativeBytes<uint32_t>(entry.shard_key.size()));
+                 NativeBytes<uint32_t>(entry.values.size()), NativeBytes<uint32_t>(entry.shard_key.size()));
   return absl::OkStatus();
 }
 
@@ -205,7 +205,7 @@ absl::Status EntrySorter::Next() {
 
 EntrySorter::Entry EntrySorter::entry() const {
   const std::string_view parts = current_.substr(1, current_.size() - 1 - kSizesOfRecord);
-  const size_t values = LoadRaw<uint16_t>(&current_[current_.size() - kSizesOfRecord]);
+  const size_t values = LoadRaw<uint32_t>(&current_[current_.size() - kSizesOfRecord]);
   const size_t shard_key = LoadRaw<uint32_t>(&current_[current_.size() - sizeof(uint32_t)]);
   return {static_cast<uint8_t>(current_[0]), parts.substr(0, values), parts.substr(values, shard_key),
           parts.substr(values + shard_key)};

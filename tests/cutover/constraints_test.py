@@ -59,17 +59,6 @@ class Constraints(CutoverCase):
         self.await_equal()
         self.assertEqual(repr([one["j"] for one in self.db.t.find().sort("_id")]), repr(values))
 
-    def test_status_names_an_index_that_keeps_failing(self) -> None:
-        self.sql("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE part (t INT, n INT, PRIMARY KEY (t, n), KEY (n))",
-                 "INSERT INTO t VALUES (7)", f"INSERT INTO part SELECT 7, seq FROM {self.numbers(100_001)}")
-        self.plan({"t": {"embed": {"parts": {"table": "part", "by": "t"}}}})
-        self.start()
-        wait_for(lambda: self.log().count("builds it again") >= 2, "failed builds")
-        self.await_rounds()
-        self.assertRegex(self.cutover("status"), "obstacle: .*document 7: .*more than 100000 elements")
-        self.sql("DELETE FROM t")
-        self.await_no_problems()
-
     def follow_through_relay(self) -> Relay:
         relay = Relay(self.mysql.port, self.cleanup)
         self.uri = self.uri.replace(str(self.mysql.port), str(relay.port))
@@ -128,6 +117,21 @@ class Constraints(CutoverCase):
         self.assertIn("add tls_mode=verify_ca", connect(f"&tls_ca={self.folder}/own.pem", code=1))
         connect(f"&tls_ca={self.folder}/own.pem&tls_mode=verify_ca")
         self.assertIn("error 2026", connect(f"&tls_ca={self.folder}/foreign.pem&tls_mode=verify_ca", code=1))
+
+
+class BeforeAnUpgrade(CutoverCase):
+    feature_level = 19
+
+    def test_status_names_an_index_that_keeps_failing(self) -> None:
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY)", "CREATE TABLE part (t INT, n INT, PRIMARY KEY (t, n), KEY (n))",
+                 "INSERT INTO t VALUES (7)", f"INSERT INTO part SELECT 7, seq FROM {self.numbers(100_001)}")
+        self.plan({"t": {"embed": {"parts": {"table": "part", "by": "t"}}}})
+        self.start()
+        wait_for(lambda: self.log().count("builds it again") >= 2, "failed builds")
+        self.await_rounds()
+        self.assertRegex(self.cutover("status"), "obstacle: .*document 7: .*more than 100000 elements")
+        self.sql("DELETE FROM t")
+        self.await_no_problems()
 
 
 if __name__ == "__main__":

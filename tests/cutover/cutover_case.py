@@ -22,13 +22,14 @@ if os.environ.get("TERRANE_NEEDS_MYSQL") and not MYSQLD:
 class CutoverCase(unittest.TestCase):
     mysql: Mysql
     terrane: Terrane
+    feature_level: int | None = None
     count = 0
 
     @classmethod
     def setUpClass(cls) -> None:
         cleanup = cls.enterClassContext(contextlib.ExitStack())
         cls.mysql = Mysql(cleanup)
-        cls.terrane = Terrane(PROGRAM, cleanup)
+        cls.terrane = Terrane(PROGRAM, cleanup, cls.feature_level)
 
     def setUp(self) -> None:
         type(self).count += 1

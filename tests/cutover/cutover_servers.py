@@ -87,14 +87,14 @@ class Mysql:
 class Terrane:
     """One `terrane serve` with the users admin and app."""
 
-    def __init__(self, program: str, cleanup: contextlib.ExitStack) -> None:
+    def __init__(self, program: str, cleanup: contextlib.ExitStack, feature_level: int | None = None) -> None:
         directory = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
         password = directory / "password"
         password.touch(0o600)
         password.write_text(PASSWORD)
         self.node, self.cleanup = directory / "node", cleanup.enter_context(contextlib.ExitStack())  # the clients close first
         self.serve = ["timeout", LIFETIME, program, "serve", "--dir", str(self.node), "--http-listen", "off",
-                      "--admin-password-file", str(password)]
+                      "--admin-password-file", str(password), *([f"--test-feature-level={feature_level}"] if feature_level else [])]
         self.endpoint = self.address = "127.0.0.1:0"
         self._start()
         self.command = [program, "--proxy", self.endpoint, "--user", "admin", "--password-file", str(password)]

@@ -99,7 +99,8 @@ TEST(IndexKeyTest, WhatCannotBeIndexedIsRefusedByName) {
        }) {
     EXPECT_THAT(ErrorOf(IndexKey::Parse(Doc(R"({"b": 1})"), false, Doc(filter))), HasSubstr(why));
   }
-  const auto index = IndexKey::Parse(Doc(R"({"a": 1})"));
+  auto index = IndexKey::Parse(Doc(R"({"a": 1})"));
+  index->TakeLargeDocuments(false);
   const std::string longer = Builder().Append("a", std::string(kMaxIndexedBytes, 'x')).Finish();
   EXPECT_THAT(ErrorOf(index->EntriesOf(longer)), HasSubstr("field 'a' is too long for an index"));
 }

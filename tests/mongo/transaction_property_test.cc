@@ -19,8 +19,10 @@ class RandomCommands {
         StrCat("{'$set': {'a': ", a, ", 'b': ", Number(), ", 'side': ", side, "}, '$inc': {'n': 1}}");
     const std::string upsert = StrCat("{'q': ", by_id, ", 'u': ", set, ", 'upsert': true}");
     switch (random_.Below(8)) {
-      case 0:
-        return StrCat("{'delete': '@', 'deletes': [{'q': ", random_.Below(3) == 0 ? search : by_id, ", 'limit': 1}]}");
+      case 0:  // the first match would depend on the indexes
+        if (random_.Below(3) == 0)
+          return StrCat("{'findAndModify': '@', 'query': ", search, ", 'sort': {'_id': 1}, 'remove': true}");
+        return StrCat("{'delete': '@', 'deletes': [{'q': ", by_id, ", 'limit': 1}]}");
       case 1:
         return StrCat("{'update': '@', 'updates': [{'q': ", search, ", 'u': {'$inc': {'b': 1}}, 'multi': true}]}");
       case 2:
@@ -37,7 +39,7 @@ class RandomCommands {
   }
 
   std::string Read() {
-    constexpr std::array kSorts = {"{}", "{'_id': -1}", "{'b': 1, '_id': 1}", "{'b': -1, '_id': -1}",
+    constexpr std::array kSorts = {"{'_id': 1}", "{'_id': -1}", "{'b': 1, '_id': 1}", "{'b': -1, '_id': -1}",
                                    "{'a': 1, '_id': 1}"};
     if (random_.Below(4) == 0) {
       return StrCat("{'aggregate': '@', 'cursor': {}, 'pipeline': [{'$match': ", Filter(),

@@ -47,6 +47,10 @@ def give_the_order_without_a_sort(site: Site) -> None:
         cluster.move(jobs.full_name)
         jobs.insert_one({"seq": [1000, 2000]})
         assert found + [job["seq"] for job in cursor] == [*range(100, 600), [1000, 2000]]
+    # The order of the best index would lead through all finished jobs.
+    shop.queue.create_indexes([pymongo.IndexModel([("queue", 1), ("at", 1)]), pymongo.IndexModel("state")])
+    shop.queue.insert_many({"queue": "q", "at": n, "state": "done" if n < 6000 else "ready"} for n in range(12_000))
+    assert sum(reads_of(shop, {"find": "queue", "filter": {"queue": "q", "at": {"$gte": 0}, "state": "ready"}, "limit": 1})) < 5000
     assert shop.plain.find_one_and_update({"state": "new"}, {"$set": {"state": "taken"}})["at"] == 599
     assert shop.plain.delete_one({"state": "new"}).deleted_count == 1 and shop.plain.find_one({"at": 598}) is None
 
@@ -112,6 +116,10 @@ def hold_long_values_and_references(site: Site) -> None:
         errors.insert_many({"_id": n, "trace": trace, "source": DBRef("jobs", n)} for n, trace in enumerate(traces))
         errors.insert_one({"_id": "i" * 20_000, "trace": "y", "lines": list(range(120_000))})
         errors.create_indexes([pymongo.IndexModel(key) for key in ([("trace", -1), ("_id", 1)], "source.$id", "lines")])
+    # So many documents that the build sorts, and an entry of more than 64 KiB.
+    shop.wide.insert_many([*({"a": n} for n in range(2000)), dict.fromkeys("abcde", traces[0])])
+    shop.wide.create_index([(name, 1) for name in "abcde"])
+    cluster.run("verify", "shop.wide")
     expect_code(11000, lambda: shop.plain.insert_one({"trace": traces[0]}))
     assert "_id_" in shop.spread.index_information()
     cluster.move("shop.plain")

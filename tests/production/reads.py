@@ -153,7 +153,8 @@ def cursors_continue_while_chunks_split_and_move(site: Site) -> None:
     sorts: list[list[tuple[str, int]]] = [[], [("_id", -1)], [("rank", 1)], [("plain", -1)]]
     cursors = []
     for (match, matches), sort, (skip, limit) in itertools.product(filters, sorts, ((0, 0), (130, 333))):
-        expected = ids(sorted(matches, key=lambda one: [way * one[field] for field, way in sort]))[skip:][:limit or None]
+        order = sort or ([("kind", 1), ("rank", -1)] if "kind" in match else [])  # that of the index
+        expected = ids(sorted(matches, key=lambda one: [way * one[field] for field, way in order]))[skip:][:limit or None]
         cursors.append((orders.find(match, sort=sort or None, skip=skip, limit=limit, batch_size=7), expected, (match, sort, skip)))
     draw, turns = random.Random(1), 8
     for turn in range(turns):

@@ -56,7 +56,7 @@ def commits_obey_a_new_schema(site: Site) -> None:
     assert not commit(insert(0), validate(validationAction="warn"))
     assert not commit(insert(0, bypass_document_validation=True), validate())
 
-    for prices in (0,), (1, 1), ("x" * 20_000,):
+    for prices in (0,), (1, 1), ("x" * 20_000,) * 2:
         assert commit(insert(*prices), lambda: items.create_index("price", unique=True)) and items.count_documents({}) == 1
     assert not commit(insert(7), lambda: items.create_index("price")) and items.count_documents({"price": 7}, hint="price_1") == 1
     assert commit(insert(1), items.drop) and items.count_documents({}) == 0

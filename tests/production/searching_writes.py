@@ -157,4 +157,4 @@ def sharded_collections_get_an_index_on_id(site: Site) -> None:
         shop.late.drop()
     shop.long.insert_one(long)
     admin("shardCollection", "shop.long", key={"tenant": 1})
-    assert not stored("long") and shop.long.update_one({"tenant": 1}, ADD).modified_count == 1
+    assert stored("long") and shop.long.update_one({"tenant": 1}, ADD).modified_count == 1

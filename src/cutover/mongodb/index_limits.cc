@@ -25,6 +25,7 @@ absl::Status FindUnindexable(const Deployment& mongodb, const Schema& schema, st
   std::map<std::string, document::IndexKey> keys;
   for (const v1::Index& index : schema.indexes) {
     auto key = document::IndexKey::Of(index);
+    if (key.ok()) key->TakeLargeDocuments(false);
     // Only servers have the library that finds words.
     if (key.ok() && key->kind() != document::IndexKey::Kind::kText)
       keys.emplace(EntryOf(schema, index), *std::move(key));

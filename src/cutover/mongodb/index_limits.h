@@ -1,4 +1,4 @@
-// Looks in MongoDB for documents that are too large for their indexes in Terrane. Only reads.
+// Looks in MongoDB for documents that are too large for their indexes in a Terrane below feature level 20. Only reads.
 #pragma once
 
 #include <vector>

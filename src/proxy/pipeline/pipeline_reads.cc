@@ -110,7 +110,9 @@ bool PipelineReads::HasHintedOrder(const std::string& collection) const {
 
 std::string PipelineReads::PreferredOrder(const std::string& collection, const query::SortedRead& read) const {
   const OpenCollection* const own = context_.statement.collection.get();
-  if (!collection.empty() || !context_.search.in_index_order() || own == nullptr || own->definitions == nullptr)
+  // A $merge into its own collection would meet the changed documents again.
+  if (!collection.empty() || writes_ || !context_.search.in_index_order() || own == nullptr ||
+      own->definitions == nullptr)
     return "";
   // The read reports a wrong filter.
   const absl::StatusOr<FilterPlan> keys = PlanFilter(own->pattern, read.filter, read.now_ms);
@@ -223,6 +225,8 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
   if (IsUtf8(read.distinct)) request.mutable_search()->set_distinct(read.distinct);
+  // Of the later stages, only a group is sure not to see the order of fields.
+  if (read.distinct.empty()) request.mutable_search()->clear_in_index_order();
   request.mutable_search()->set_keeps_failures(read.keeps_failures);
   reading->sorted_walk = std::make_shared<SortedWalk>(statement, context_.deadline, keys.ranges, std::move(request));
   return absl::OkStatus();

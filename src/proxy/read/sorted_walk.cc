@@ -156,8 +156,13 @@ bool SortedWalk::Divide() {
 SortedPage SortedWalk::Merge() {
   SortedPage page{.skips = skip_ > 0, .examined = std::exchange(examined_, 0)};
   std::vector<SortedPart*> heap;
+  std::optional<SortedPlaceView> known;  // the parts that wait for a page have nothing up to here
   for (SortedPart& part : parts_) {
-    if (IsMissing(part)) return page;
+    if (IsMissing(part)) {
+      if (!part.after) return page;
+      const SortedPlaceView reached{part.after->fields(), part.after->key().shard_key(), part.after->key().id()};
+      if (!known || ComesBefore(reached, *known, request_.order().descending_keys())) known = reached;
+    }
     if (!part.documents.empty()) heap.push_back(&part);
   }
   const auto later = [this](const SortedPart* a, const SortedPart* b) {
@@ -166,6 +171,7 @@ SortedPage SortedWalk::Merge() {
   std::ranges::make_heap(heap, later);
   std::optional<SortedPlaceView> last;
   while (!page.is_last && !heap.empty() && page.documents.bytes() < size_t{kSortedAnswerBytes}) {
+    if (known && ComesBefore(*known, heap.front()->documents.first_place(), request_.order().descending_keys())) break;
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
     if (skip_ > 0) {
@@ -193,7 +199,7 @@ SortedPage SortedWalk::Merge() {
   for (SortedPart& part : parts_) {
     if (part.documents.empty()) part.documents = {};
   }
-  page.is_last = page.is_last || heap.empty();
+  page.is_last = page.is_last || (heap.empty() && !known);
   page.skips = skip_ > 0;
   return page;
 }

@@ -93,20 +93,19 @@ class PipelinePage {
   }
 
   // As search::Query::fields. A group takes its fields by their names; other steps show their order.
-  std::optional<std::vector<std::string>> FieldsToRead(const v1::SearchOptions& options) const {
+  std::optional<std::vector<std::string>> FieldsToRead() const {
     const document::FieldSet fields = query::FieldsNeededBy(pipeline_.steps());
     if (fields.is_all()) return std::nullopt;
     const bool only_groups =
         pipeline_.steps().size() == needs_.matches.steps + 1 && pipeline_.steps().back().name == "$group";
-    return only_groups || fields.names().size() <= 1 || options.in_index_order() ? std::optional(fields.names())
-                                                                                 : std::nullopt;
+    return only_groups || fields.names().size() <= 1 ? std::optional(fields.names()) : std::nullopt;
   }
 
   void TellNeeds(SearchRequest* wanted) const {
     search::Query& query = wanted->query;
     query.keeps_failures = needs_.matches.has_expressions;
     query.limit = needs_.limit;
-    query.fields = FieldsToRead(*wanted->options);
+    query.fields = FieldsToRead();
     if (needs_.streams) query.page_bytes = kUsualPageBytes;
     if (!needs_.streams) wanted->most_read_bytes = INT64_MAX;  // each page sends all its groups
     const bool of_elements = needs_.ignores_order && !wanted->options->distinct().empty();

@@ -72,6 +72,7 @@ absl::StatusOr<bool> FindFirstInPreferredOrder(const Core& core, const CallState
   SearchRequest request = unsorted;
   request.query.sort = order;
   request.query.order = search::TotalOrder{order};
+  request.query.prefers_order = true;
   request.query.limit = 1;
   TERRANE_ASSIGN_OR_RETURN(const auto sorted, ShardSearch::Open(core, call, std::move(request)));
   if (!sorted->has_order_of_index()) return false;

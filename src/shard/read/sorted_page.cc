@@ -69,6 +69,7 @@ absl::Status ReadSortedQuery(const Core& core, const v1::ShardSortedRequest& req
   if (!query.sort.parts().empty() && query.sort.parts()[0].path == request.search().distinct())
     query.needs = search::Query::Needs::kFirstOfValues;
   query.limit = request.limit();
+  query.prefers_order = request.prefers_order();
   query.page_bytes = PageBytes(request.page_bytes());
   return absl::OkStatus();
 }

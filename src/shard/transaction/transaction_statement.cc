@@ -157,12 +157,13 @@ absl::Status TransactionStatement::CheckUnique(int first) {
       }
       const std::vector<std::string> tolerated = index.ToleratedValues(stored);
       for (const std::string& values : values_of(index, change.document())) {
-        if (std::ranges::binary_search(tolerated, values)) continue;
-        if (HasTaken(index, values)) return NoteDuplicate(index, values);
+        const bool is_tolerated = std::ranges::binary_search(tolerated, values);
+        if (!is_tolerated && HasTaken(index, values)) return NoteDuplicate(index, values);
         taken_[{index.id(), values}] = {place, change.document().data()};
-        TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
         const LatchName name = LockOfValues(copy_, index, values);
         change.add_unique_values(name);
+        if (is_tolerated) continue;
+        TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
         if (is_new) TERRANE_RETURN_IF_ERROR(Lock(name, &change));
       }
     }

@@ -2,6 +2,7 @@
 
 #include <cstdlib>
 
+#include "common/feature_level.h"
 #include "common/progress.h"
 #include "cutover/mongodb/checks.h"
 #include "cutover/mongodb/comparison.h"
@@ -40,7 +41,10 @@ absl::StatusOr<std::vector<cutover::Finding>> PlanMongodb(Cli& cli, cutover::mon
   TERRANE_ASSIGN_OR_RETURN(
       std::vector<cutover::Finding> findings,
       CheckPlan(mongodb, has_terrane ? terrane->get() : nullptr, plan, record.ok() ? record->state : cutover::State()));
-  if (const auto of_limits = CheckIndexLimits(mongodb, plan); of_limits.ok()) {
+  const bool has_limits =
+      has_terrane && (*terrane)->Status().value_or(v1::StatusResponse()).feature_level() < kVersion02Level;
+  if (const auto of_limits = has_limits ? CheckIndexLimits(mongodb, plan) : std::vector<cutover::Finding>();
+      of_limits.ok()) {
     findings.insert(findings.end(), of_limits->begin(), of_limits->end());
   } else {
     notes.push_back({.text = StrCat("the indexed values were not checked: ", MessageOf(of_limits.status()))});

@@ -7,12 +7,14 @@ import re
 import unittest
 from typing import Any
 
+import bson
+from bson.raw_bson import RawBSONDocument
 from case import MongodbCase
 from rig import PATIENCE, SECRET, wait_for
 
 
-class Obstacles(MongodbCase):
-    shape = {"secured": True, "flags": ("--setParameter", "enableTestCommands=1")}
+class BeforeAnUpgrade(MongodbCase):
+    shape = {"secured": True, "feature_level": 19}
 
     def create_large_values(self) -> None:
         self.theirs.links.create_index("url")
@@ -38,6 +40,36 @@ class Obstacles(MongodbCase):
         self.theirs.links.delete_one({"_id": "long"})
         self.rig.await_ready()
         self.rig.cutover("switch")
+
+
+class Obstacles(MongodbCase):
+    shape = {"secured": True, "flags": ("--setParameter", "enableTestCommands=1")}
+
+    def test_odd_documents_and_indexes_are_none(self) -> None:
+        def edited(document: Any, old: bytes, new: bytes) -> RawBSONDocument:
+            return RawBSONDocument(bson.encode(document).replace(old, new))
+
+        def odd(first: int) -> list[Any]:
+            return [edited({"_id": first, "text": "caf?"}, b"caf?", b"caf\xc3"), edited({"_id": first + 1, "one": 1, "two": 2}, b"two", b"one"),
+                    {"_id": first + 2, "text": str(first) * 20_000, "source": bson.DBRef("jobs", 1), "tags": list(range(100_001))}]
+
+        def assert_same_bytes(count: int) -> None:
+            raw = bson.CodecOptions(document_class=RawBSONDocument)
+            theirs, ours = ([one.raw for one in side.get_collection("odd", raw).find().sort("_id")] for side in (self.theirs, self.ours))
+            self.assertTrue(len(ours) == count and ours == theirs)
+            self.assertEqual(self.ours.odd.index_information().keys(), self.theirs.odd.index_information().keys())
+
+        for key in "text", "tags", "source.$id", [(f"dimensionNumber{n}", 1) for n in range(8)]:
+            self.theirs.odd.create_index(key)
+        self.theirs.odd.insert_many(odd(0))
+        self.assertNotIn("before switch", self.rig.cutover("plan"))
+        self.follow()
+        self.theirs.odd.insert_many(odd(3))
+        self.rig.cutover("switch")
+        assert_same_bytes(6)
+        self.ours.odd.insert_many(odd(6))
+        self.rig.cutover("back")
+        assert_same_bytes(9)
 
     def test_status_names_an_index_that_never_appears_in_mongodb(self) -> None:
         self.theirs.orders.insert_one({})

@@ -91,7 +91,8 @@ def differences(mongodb: Any, terrane: Any, *left_out: str) -> list[str]:
 class Rig:
     """`root` and `admin` may do everything. `source` and `target` are logged in as an application."""
 
-    def __init__(self, program: str, cleanup: contextlib.ExitStack, *, secured: bool = False, cluster: bool = False, **shape: Any) -> None:
+    def __init__(self, program: str, cleanup: contextlib.ExitStack, *, secured: bool = False, cluster: bool = False,
+                 feature_level: int | None = None, **shape: Any) -> None:
         self.program, self.cleanup = program, cleanup
         self.folder = Path(cleanup.enter_context(tempfile.TemporaryDirectory()))
         self.file = self.folder / "plan.json"
@@ -99,7 +100,7 @@ class Rig:
         self.tool: subprocess.Popen[bytes] | None = None
         self.processes: list[subprocess.Popen[bytes]] = []
         self._start_mongodb(secured, {"replicas": 1, "cache_gb": 0.25} | shape)
-        self._start_cluster() if cluster else self._start_node()
+        self._start_cluster() if cluster else self._start_node(feature_level)
 
     def connect(self, uri: str, **options: Any) -> Any:
         return self.cleanup.enter_context(pymongo.MongoClient(uri, w="majority", uuidRepresentation="standard", **options))
@@ -124,8 +125,8 @@ class Rig:
         self.source = self.connect(plain, username="app", password=PASSWORD) if secured else self.connect(plain)
         self.uri = plain.replace("//", "//cutover@") + (("&" if "?" in plain else "?") + options if options else "")
 
-    def _start_node(self) -> None:
-        self.node = node = Terrane(self.program, self.cleanup)
+    def _start_node(self, feature_level: int | None) -> None:
+        self.node = node = Terrane(self.program, self.cleanup, feature_level)
         self.command, self.admin, self.target = node.command, node.admin, node.app
         self.target_uri = "mongodb://{}:{}/".format(*node.admin.address)
 
