@@ -30,7 +30,7 @@ std::unique_ptr<Source> OpenInKeyOrder(const Pipeline& pipeline, const std::stri
 }
 
 // Whether the proxy can take this step over from the shards at no cost.
-bool OnlyChooses(const Step& step) {
+bool CostsProxyNothing(const Step& step) {
   if (step.name != "$project") return step.As<Skip>() != nullptr || step.As<Limit>() != nullptr;
   for (const document::Field& field : document::Fields(step.operand.view().AsDocument())) {
     const bool is_flag = field.value.type() == document::Type::kBool || field.value.IsNumber();
@@ -48,7 +48,7 @@ bool TakesOrderOfIndex(const Pipeline& pipeline, const std::string& collection, 
   const Pipeline part = pipeline.SplitForShards().shard;
   const Needs needs = NeedsOf(part);
   const bool is_light =
-      needs.limit > 0 || std::ranges::all_of(std::span(part.steps()).subspan(needs.matches.steps), OnlyChooses);
+      needs.limit > 0 || std::ranges::all_of(std::span(part.steps()).subspan(needs.matches.steps), CostsProxyNothing);
   if (needs.streams && is_light) read->preferred = host.PreferredOrder(collection, *read);
   return !read->preferred.empty();
 }

@@ -123,7 +123,9 @@ absl::Status ParsePlan(std::string_view name, ValueView operand, int64_t now_ms,
     return Take(document::Filter::Parse(operand.AsDocument(), now_ms), step);
   } else if (name == "$sort") {
     if (operand.type() != Type::kDocument) return NeedsObject(operand);
-    TERRANE_ASSIGN_OR_RETURN(document::SortOrder order, document::SortOrder::Parse(operand.AsDocument()));
+    TERRANE_ASSIGN_OR_RETURN(
+        document::SortOrder order,
+        document::SortOrder::Parse(operand.AsDocument(), document::SortOrder::Repeated::kLastDirection));
     step->plan = Sort{.order = std::move(order)};
   } else {
     return InvalidArgument("is not supported");

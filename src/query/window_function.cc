@@ -76,7 +76,8 @@ absl::StatusOr<Window> ParseWindow(ValueView operand) {
   window.is_range = range.has_value();
   window.of_dates = unit.has_value();
   const std::string_view ends = range ? *range : *documents;
-  if (!FindDirect(ends, "1") || FindDirect(ends, "2")) return InvalidArgument("needs an array of two ends");
+  if (!FindDirect(ends, "0") || !FindDirect(ends, "1") || FindDirect(ends, "2"))
+    return InvalidArgument("needs an array of two ends");
   TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> low, ParseWindowEnd(*FindDirect(ends, "0")));
   TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> high, ParseWindowEnd(*FindDirect(ends, "1")));
   if (low && high && Compare(*low, *high) > 0) return InvalidArgument("the first end must not be after the second");

@@ -195,7 +195,8 @@ ParsedStage ParseSetWindowFields(ValueView operand) {
   const ValueView partition_by = options.Any("partitionBy").value_or(ValueView());
   TERRANE_ASSIGN_OR_RETURN(plan->partition, document::Expression::Parse(partition_by));
   if (sort) {
-    TERRANE_ASSIGN_OR_RETURN(plan->order, document::SortOrder::Parse(*sort));
+    TERRANE_ASSIGN_OR_RETURN(plan->order,
+                             document::SortOrder::Parse(*sort, document::SortOrder::Repeated::kLastDirection));
   }
   const std::optional<SortOrder> input_order = OrderOfPartitions(partition_by, *plan);
   plan->sorts_itself = !input_order;

@@ -114,7 +114,8 @@ def hold_long_values_and_references(site: Site) -> None:
     shop.plain.create_index("trace", unique=True)
     for errors in shop.plain, shop.spread:
         errors.insert_many({"_id": n, "trace": trace, "source": DBRef("jobs", n)} for n, trace in enumerate(traces))
-        errors.insert_one({"_id": "i" * 20_000, "trace": "y", "lines": list(range(120_000))})
+        errors.insert_one({"_id": "i" * 20_000, "trace": "y"})
+        errors.update_one({"_id": 6}, {"$set": {"lines": list(range(100_001))}})
         errors.create_indexes([pymongo.IndexModel(key) for key in ([("trace", -1), ("_id", 1)], "source.$id", "lines")])
     # So many documents that the build sorts, and an entry of more than 64 KiB.
     shop.wide.insert_many([*({"a": n} for n in range(2000)), dict.fromkeys("abcde", traces[0])])
@@ -129,7 +130,7 @@ def hold_long_values_and_references(site: Site) -> None:
     for errors in shop.plain, shop.spread, shop.restored:
         assert [error["trace"] for error in errors.find(sort=[("trace", 1)], batch_size=2)] == sorted([*traces, "y"])
         assert [error["_id"] for error in errors.find({"trace": {"$gt": traces[1], "$lte": traces[0]}}).sort("trace", -1)] == [0, 4]
-        for match in {"trace": traces[3]}, {"trace": {"$regex": "^x+a$"}}, {"source.$id": 3}, {"lines": 119_999}:
+        for match in {"trace": traces[3]}, {"trace": {"$regex": "^x+a$"}}, {"source.$id": 3}, {"lines": 100_000}:
             assert errors.count_documents(match) == 1
         assert reads_of(shop, {"find": errors.name, "filter": {"trace": traces[3]}})[1] == 1
         cluster.run("verify", errors.full_name)

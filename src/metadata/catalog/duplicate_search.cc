@@ -10,6 +10,7 @@
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
 #include "metadata/waiting.h"
+#include "migration/ranges.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {

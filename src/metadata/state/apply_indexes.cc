@@ -103,7 +103,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
   const v1::Index* const index = &AddIndex(command.index(), &record);
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());
-  *out_.result.mutable_collection() = record;
+  *out_.delta.add_collections() = *out_.result.mutable_collection() = record;
   *out_.result.mutable_index() = *index;
   return absl::OkStatus();
 }
@@ -132,7 +132,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
   indexes->erase(index);
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());
-  *out_.result.mutable_collection() = record;
+  *out_.delta.add_collections() = *out_.result.mutable_collection() = record;
   return absl::OkStatus();
 }
 
@@ -158,6 +158,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndIndexBuild& command
     if (command.problem().empty())
       NoteSchemaChange(entry->second.record, v1::SchemaChange::CREATE_INDEX, ChangeOfIndex(index));
     out_.collections.push_back(command.collection_id());
+    // Proxies choose the order of unsorted matches by the indexes.
+    if (entry->second.record.state() == v1::Collection::READY) *out_.delta.add_collections() = entry->second.record;
   }
   return absl::OkStatus();
 }
