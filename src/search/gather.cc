@@ -3,7 +3,6 @@
 
 #include "document/index/long_values.h"
 #include "document/key_encoding.h"
-#include "document/limits.h"
 #include "search/key_set.h"
 #include "search/operators.h"
 
@@ -136,7 +135,6 @@ class DistinctScan final : public Operator {
   // All values must fit into one page.
   static constexpr size_t kMostValueBytes = size_t{8} << 20;
   static constexpr size_t kBytesBesideValue = 64;
-  static constexpr size_t kLongestValue = document::kMaxDocumentBytes;
 
   std::string_view FirstValues(size_t count) const {
     const std::string_view all = input_->values();
@@ -149,21 +147,22 @@ class DistinctScan final : public Operator {
     // An entry up to null may be that of a missing field or of an empty array.
     const bool is_doubtful = context_.plans.query.needs == Query::Needs::kDistinctElements &&
                              (scan_.parts[part_].descending ? value >= missing_ : value <= missing_);
+    // Only its document tells the size of a shortened value.
+    const bool is_shortened = scan_.index != nullptr && value.size() > document::kWholeValueBytes;
     bool has_value = true;
-    if (!plan_.exact || is_doubtful) {
+    if (!plan_.exact || is_doubtful || is_shortened) {
       const absl::StatusOr<std::string_view> document = DocumentOf(input_->row());
       if (!document.ok()) return context_.Fail(document.status());
       if (!context_.Matches(*document)) return context_.status.ok() ? Step::kBusy : Step::kFailed;
       const auto field = document::FindField(*document, scan_.parts[part_].path);
+      if (is_shortened) bytes_ += document->size();
       has_value = !is_doubtful || (field && !field->IsContainer());
       if (!has_value && !scan_.HasArrays(part_)) return Step::kBusy;
     }
     const std::string_view covered = CoveredOf(scan_, input_->row());
     keys_.Add(input_->row().place, covered);
     if (covered.empty()) ++context_.gathered;
-    // A shortened value may be of any size.
-    const bool is_shortened = scan_.index != nullptr && value.size() > document::kWholeValueBytes;
-    bytes_ += (is_shortened ? kLongestValue : values.size()) + kBytesBesideValue;
+    bytes_ += values.size() + kBytesBesideValue;
     if (has_value) input_->SkipEqual(values.size());
     return bytes_ > kMostValueBytes || keys_.ceiling() ? Step::kStuck : Step::kBusy;
   }

@@ -199,7 +199,7 @@ TEST(ExpressionTest, LongLoopsLeaveTheThreadOfALoopAndEndAtLast) {
     evaluation.Step(earlier_steps);
     return pairs.Evaluate(&evaluation).status();
   };
-  EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", 100'000'000)), "OK");
+  EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", kMaxSteps / 2)), "OK");
   EXPECT_EQ(ErrorOf(outcome(R"({"n": 400})", kMaxSteps - 100)),
             "expression operator $filter is part of an expression that visits more than 100000000 elements for one "
             "document");
