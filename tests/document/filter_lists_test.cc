@@ -30,7 +30,8 @@ Value ValueOfKind(uint64_t kind, Random& random) {
     case 0:
       return random.OneIn(2) ? Value::Int64(whole) : Value::Int32(static_cast<int32_t>(small));
     case 1: {
-      const double doubles[] = {static_cast<double>(whole), -0.0, static_cast<double>(small) / 2, NAN, -INFINITY};
+      const double doubles[] = {static_cast<double>(whole), -0.0, static_cast<double>(small) / 2, std::nan(""),
+                                -HUGE_VAL};
       return random.OneIn(2) ? ValueOfKind(0, random) : Value::Double(doubles[random.Below(std::size(doubles))]);
     }
     case 2:

@@ -65,13 +65,13 @@ def cover_queries_with_exact_types(site: Site) -> None:
     items.insert_many({"_id": n, "price": n + 0.5 * (n % 2) + 0.0, "stock": Int64(n), "maker": {"name": f"m{n % 5}"}, "text": "t" * 3000}
                       for n in range(300))
     items.create_index([("price", 1), ("stock", -1), ("maker.name", 1)])
-    find = {"find": "items", "filter": {"price": {"$gte": 100}}, "projection": {"_id": 0, "price": 1, "stock": 1, "maker.name": 1}}
-    total = {"aggregate": "items", "cursor": {},
-             "pipeline": [{"$match": {"price": {"$gte": 100}}}, {"$group": {"_id": None, "sum": {"$sum": "$stock"}}}]}
+    find: Any = {"find": "items", "filter": {"price": {"$gte": 100}}, "projection": {"_id": 0, "price": 1, "stock": 1, "maker.name": 1}}
+    total: Any = {"aggregate": "items", "cursor": {},
+                  "pipeline": [{"$match": {"price": {"$gte": 100}}}, {"$group": {"_id": None, "sum": {"$sum": "$stock"}}}]}
 
     def check() -> None:
         for command in find, total:
-            covered, scanned = (shop.command(command | options)["cursor"]["firstBatch"] for options in ({}, {"hint": {"$natural": 1}}))
+            covered, scanned = (shop.command(one)["cursor"]["firstBatch"] for one in (command, command | {"hint": {"$natural": 1}}))
             assert covered and repr(covered) == repr(scanned)
             assert [type(value) for one in covered for value in one.values()] == [type(value) for one in scanned for value in one.values()]
 
@@ -98,7 +98,8 @@ def obey_min_and_max(site: Site) -> None:
         assert [item["_id"] for item in items.find().hint([("_id", 1)]).min([("_id", 7)]).max([("_id", 10)])] == [7, 8, 9]
         by_tags = items.find().hint("tags_1").min([("tags", 98)]).max([("tags", 102)]).sort("tags")
         assert [item["_id"] for item in by_tags] == [0, 1, 98, 99]
-        for wrong in {"min": {"a": 1, "b": 1}}, {"min": {"b": 1}, "hint": "tags_1"}, {"min": {"x": 1}, "hint": {"x": 1}}:
+        mistakes: list[Any] = [{"min": {"a": 1, "b": 1}}, {"min": {"b": 1}, "hint": "tags_1"}, {"min": {"x": 1}, "hint": {"x": 1}}]
+        for wrong in mistakes:
             expect_code(2, lambda: shop.command({"find": items.name} | wrong))
     # Connectors read a sharded collection chunk by chunk.
     chunks = list(shop.client.config.chunks.find({"ns": "shop.spread"}))

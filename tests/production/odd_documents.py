@@ -27,10 +27,10 @@ def nested(levels: int) -> Any:
 
 def with_number(document: bytes, name: str, number: int) -> bytes:
     fields = document[4:-1] + bson.encode({name: number})[4:-1]
-    return struct.pack("<i", len(fields) + 5) + fields + b"\0"
+    return bytes(struct.pack("<i", len(fields) + 5) + fields + b"\0")
 
 
-class Raw(RawBSONDocument):
+class Raw(RawBSONDocument):  # type: ignore[misc]
     """The driver reads `_id` from each document that it inserts, and would fail at the broken bytes."""
 
     def __init__(self, document: bytes) -> None:

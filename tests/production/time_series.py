@@ -38,7 +38,8 @@ def check_time_series(db: Any) -> None:
     assert (entry["type"], entry["options"], "idIndex" in entry) == ("timeseries", {"timeseries": LISTED}, False), entry
     assert names_of_indexes(db.s) == ["sensor_1_at_1"]
     db.s.insert_many(measurements(1000))
-    for wrong in {}, {"at": 1}, {"at": [FRESH]}:
+    without_time: list[dict[str, Any]] = [{}, {"at": 1}, {"at": [FRESH]}]
+    for wrong in without_time:
         expect_code(2, lambda: db.s.insert_one(dict(wrong), bypass_document_validation=True))
     expect_code(2, lambda: db.s.update_one({"_id": 1}, {"$unset": {"at": 1}}))
     expect_code(11000, lambda: db.s.insert_one({"_id": 1, "at": OLD}))
@@ -52,7 +53,7 @@ def check_time_series(db: Any) -> None:
     assert names_of_indexes(db.s) == [] and stats["nindexes"] == 0 and "timeseries" in stats, stats
 
     db.command("collMod", "s", timeseries={"bucketMaxSpanSeconds": 7200, "bucketRoundingSeconds": 7200}, expireAfterSeconds=DAY)
-    wait_until(lambda: db.s.count_documents({}) == 1000, "the old measurement expires")
+    wait_until(lambda: bool(db.s.count_documents({}) == 1000), "the old measurement expires")
     db.command("collMod", "s", expireAfterSeconds="off")
     assert db.s.options() == {"timeseries": SERIES | {"bucketMaxSpanSeconds": 7200, "bucketRoundingSeconds": 7200}}
     try:

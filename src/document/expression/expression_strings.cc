@@ -1,6 +1,7 @@
 // Operators on strings. Positions and lengths of the CP operators count code points, those of the others bytes.
 #include <algorithm>
 #include <cmath>
+#include <compare>
 
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_functions.h"
@@ -177,7 +178,7 @@ Result StrCaseCmp(const Call& call) {
   const auto order = std::lexicographical_compare_three_way(a.begin(), a.end(), b.begin(), b.end(), [](char x, char y) {
     return static_cast<uint8_t>(Upper(x)) <=> static_cast<uint8_t>(Upper(y));
   });
-  return call.Int32(order < 0 ? -1 : order > 0 ? 1 : 0);
+  return call.Int32(std::is_lt(order) ? -1 : std::is_gt(order) ? 1 : 0);
 }
 
 Result StrLenBytes(const Call& call) {

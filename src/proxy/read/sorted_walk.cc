@@ -103,7 +103,7 @@ void SortedWalk::Take(CallEnd how, const absl::Status& status, v1::ShardSortedRe
     continues_ = true;
     if (page->skipped() > 0) skip_ -= std::min(skip_, page->skipped());  // it is the only part
     part->done = page->done();
-    part->last_page = static_cast<size_t>(page->documents_size() + page->place_ends_size() / 3);
+    part->last_page = static_cast<size_t>(page->documents_size()) + static_cast<size_t>(page->place_ends_size()) / 3;
     if (page->has_reached()) part->after = std::move(*page->mutable_reached());
     damage = part->documents.Add(page, [part](std::string_view shard_key) { return part->Has(shard_key); });
   }

@@ -50,7 +50,8 @@ class Obstacles(MongodbCase):
             return RawBSONDocument(bson.encode(document).replace(old, new))
 
         def odd(first: int) -> list[Any]:
-            return [edited({"_id": first, "text": "caf?"}, b"caf?", b"caf\xc3"), edited({"_id": first + 1, "one": 1, "two": 2}, b"two", b"one"),
+            return [edited({"_id": first, "text": "caf?"}, b"caf?", b"caf\xc3"),
+                    edited({"_id": first + 1, "one": 1, "two": 2}, b"two", b"one"),
                     {"_id": first + 2, "text": str(first) * 20_000, "source": bson.DBRef("jobs", 1), "tags": list(range(100_001))}]
 
         def assert_same_bytes(count: int) -> None:
