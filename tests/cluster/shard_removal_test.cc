@@ -56,6 +56,7 @@ TEST_F(ShardRemovalTest, PacksEightIdleShardsIntoTwo) {
   for (const std::string& shard : drained) ExpectEndsAsRemoved(shard + "-a");
   cluster_->processes().StartProcess(drained[0] + "-a").IgnoreError();  // it may end before it is healthy
   ExpectEndsAsRemoved(drained[0] + "-a");
+  ASSERT_TRUE(Eventually([&] { return cluster_->Terrane({"status"}).exit == 0; }));  // the killed leader is back
   EXPECT_THAT(Run({"status"}), HasSubstr("2 shards, 16 chunks"));
   EXPECT_EQ(Moves().size(), 12U);
   ExpectNothingLost();

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "common/utf8.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/filter/filter_parts.h"
@@ -421,15 +422,17 @@ TEST(FuzzTest, Documents) {
     if (!document::ValidateDocument(bson).ok()) return false;
     const std::string json = ToCanonicalJson(bson);
     const absl::StatusOr<std::string> again = document::DocumentFromJson(json);
-    // A name such as "$date" looks like a value of another type.
-    if (!HasOperators(bson)) {
+    EXPECT_TRUE(IsUtf8(json)) << json;
+    // A name such as "$date" looks like a value of another type. JSON cannot bring an irregular document back.
+    const bool is_plain = !HasOperators(bson) && document::ValidateStrictDocument(bson).ok();
+    if (is_plain) {
       EXPECT_TRUE(again.ok()) << again.status() << "\n" << json;
       // The options of regular expressions are put into order.
       if (again.ok() && json.find("$regularExpression") == json.npos) {
         EXPECT_EQ(ToCanonicalJson(*again), json);
       }
     }
-    EXPECT_TRUE(document::DocumentFromJson(document::ToRelaxedJson(bson)).ok() || HasOperators(bson)) << json;
+    EXPECT_TRUE(document::DocumentFromJson(document::ToRelaxedJson(bson)).ok() || !is_plain) << json;
     for (const document::Field& field : document::Fields(bson)) {
       const std::string key = document::EncodeKey(field.value);
       std::string_view rest = key;

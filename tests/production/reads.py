@@ -130,13 +130,14 @@ def follows_hints_like_mongodb(site: Site) -> None:
                 different.append(f"{command} with {hint}: {found!s:.100} instead of {expected!s:.100}")
     assert not different, "\n".join(different)
 
-    # MongoDB refuses all of these. Applications that have sent them to earlier versions keep working.
+    # MongoDB refuses all of these. Applications that have sent them to earlier versions keep their answers, in key order.
     for command in commands({"b": 1}):
-        assert answer(ours, command, hint={"unknown": 1}) == answer(ours, command), command
+        by_key = answer(ours, command, hint={"$natural": 1})
+        assert answer(ours, command, hint={"unknown": 1}) == by_key, command
         if "find" in command:
             expect_code(2, lambda: answer(ours, command, hint="unknown"))
         else:
-            assert answer(ours, command, hint="unknown") == answer(ours, command), command
+            assert answer(ours, command, hint="unknown") == by_key, command
 
 
 def cursors_continue_while_chunks_split_and_move(site: Site) -> None:

@@ -80,8 +80,8 @@ REACH = {
     "clusterAdmin": MONITOR + MANAGER + HOST_MANAGER + "Collections/Drop dropDatabase",
     "backup": LOOKS_AT_CLUSTER + """Backups/GetCatalog Backups/NoteBackup Backups/ReadChunks Changes/Read Collections/ListIndexes
         Documents/Aggregate Documents/Count Documents/Distinct Documents/Explain Documents/Find Documents/FindOne Documents/FindSorted
-        Transactions/Run Users/List Workload/ListQueries aggregate collStats count dataSize distinct explain find getMore listCollections
-        listIndexes serverStatus""",
+        Transactions/Run Users/List Workload/ListQueries aggregate collStats count dataSize distinct explain filemd5 find getMore
+        listCollections listIndexes serverStatus""",
     "restore": ALL_USERS + """Collections/Configure Collections/Create Collections/CreateIndex Collections/CreateUnsharded Collections/Drop
         Documents/BulkWrite Documents/Insert Transactions/Apply Transactions/Run collMod create createIndexes drop insert listCollections
         renameCollection"""}

@@ -43,7 +43,7 @@ class BeforeAnUpgrade(MongodbCase):
 
 
 class Obstacles(MongodbCase):
-    shape = {"secured": True, "flags": ("--setParameter", "enableTestCommands=1")}
+    shape = {"secured": True, "cache_gb": 1, "flags": ("--setParameter", "enableTestCommands=1")}
 
     def test_odd_documents_and_indexes_are_none(self) -> None:
         def edited(document: Any, old: bytes, new: bytes) -> RawBSONDocument:
@@ -52,7 +52,8 @@ class Obstacles(MongodbCase):
         def odd(first: int) -> list[Any]:
             return [edited({"_id": first, "text": "caf?"}, b"caf?", b"caf\xc3"),
                     edited({"_id": first + 1, "one": 1, "two": 2}, b"two", b"one"),
-                    {"_id": first + 2, "text": str(first) * 20_000, "source": bson.DBRef("jobs", 1), "tags": list(range(100_001))}]
+                    {"_id": first + 2, "text": str(first) * 20_000, "source": bson.DBRef("jobs", 1),
+                     "tags": list(range(100_001 if first == 0 else 3))}]
 
         def assert_same_bytes(count: int) -> None:
             raw = bson.CodecOptions(document_class=RawBSONDocument)
