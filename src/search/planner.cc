@@ -64,6 +64,7 @@ class Planner {
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
     if (AddRanked(scans)) return;
     for (const SharedScan& scan : scans) AddDistinct(scan);
+    if (conditions.empty()) KeepLeadingDistinct();
     for (const SharedScan& scan : scans) {
       if (std::optional<Plan> best = Unbeatable(scan)) return plans_.candidates.push_back(*std::move(best));
     }
@@ -218,6 +219,13 @@ class Planner {
     if (scan->HasArrays(part) && (query_.needs != Query::Needs::kDistinctElements || !MeetsAllElements(*scan, part)))
       return;
     plans_.candidates.push_back(GatherPlan({{scan}}, Plan::Kind::kDistinct));
+  }
+
+  // Without a filter, no index has fewer entries to jump to than one that begins with the field.
+  void KeepLeadingDistinct() {
+    const auto leading = std::ranges::find_if(
+        plans_.candidates, [this](const Plan& plan) { return plan.branches[0][0]->parts[0].path == query_.distinct; });
+    if (leading != plans_.candidates.end()) plans_.candidates = {*leading};
   }
 
   void AddUnions(const Conditions& conditions) {

@@ -39,12 +39,12 @@ std::unique_ptr<Operator> AccessOf(Context* context, const Plan& plan) {
 
 // The costs are those of small documents. Beside large ones, entries that stand for them are so many times cheaper.
 int64_t AdvantageOfCover(const Plan& plan, const CopySize& size) {
-  constexpr int64_t kSmallDocumentBytes = 512;
+  constexpr int64_t kSmallDocumentBytes = 2048;
   return plan.covered ? 1 + size.bytes / (size.documents + 1) / kSmallDocumentBytes : 1;
 }
 
 int64_t CostOf(const Context& work, int64_t advantage) {
-  return kEntryCost * (work.entries + work.covered + work.repeated) / advantage + kScanCost * work.scanned +
+  return kEntryCost * (work.entries + work.covered + 2 * work.repeated) / advantage + kScanCost * work.scanned +
          kFetchCost * work.fetcher.fetched();
 }
 
