@@ -100,7 +100,7 @@ Task ListCollections(Command& command) {
         Object("name", name.substr(command.request.database.size() + 1)).Append("type", TypeOfCollection(own));
     if (!name_only) {
       Builder info = Object("readOnly", own.has_view_on());
-      if (!own.has_view_on()) info.Append("uuid", proxy::UuidOf(routes.id));
+      if (!own.has_view_on() && !own.has_time_series()) info.Append("uuid", proxy::UuidOf(routes.id));
       entry.Append("options", proxy::OptionsOf(own)).Append("info", info);
       if (!own.has_view_on() && !document::HasKind(own))
         entry.AppendDocument("idIndex", SpecOf(IdIndex(own.collation())));

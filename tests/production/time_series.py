@@ -36,6 +36,7 @@ def check_time_series(db: Any) -> None:
     expect_code(48, lambda: db.command("create", "s"))
     [entry] = db.list_collections(filter={"name": "s"})
     assert (entry["type"], entry["options"], "idIndex" in entry) == ("timeseries", {"timeseries": LISTED}, False), entry
+    assert entry["info"] == {"readOnly": False}, entry
     assert names_of_indexes(db.s) == ["sensor_1_at_1"]
     db.s.insert_many(measurements(1000))
     without_time: list[dict[str, Any]] = [{}, {"at": 1}, {"at": [FRESH]}]
