@@ -39,7 +39,8 @@ def main() -> int:
             return subprocess.run([work / "simulate", "--seeds", "300"], capture_output=True, text=True, check=False).stdout.strip()
 
         here = Path(__file__).resolve().parent
-        for source in (*work.glob("node_planner/*.cc"), here / "node_world.cc", here / "nodes_simulate.cc", ROOT / "src/common/units.cc"):
+        common = [ROOT / "src/common" / name for name in ("status.cc", "units.cc", "utf8.cc")]
+        for source in (*work.glob("node_planner/*.cc"), here / "node_world.cc", here / "nodes_simulate.cc", *common):
             compile_file(source)
         for mistake, (name, right, wrong) in MISTAKES.items():
             source, compiled = work / "node_planner" / name, work / name.replace(".cc", ".o")
