@@ -19,7 +19,7 @@ void ReadClusteredIndex(Arguments& arguments, v1::CollectionOptions* options);
 absl::Status NeedsVersion02(const Command& command, std::string_view what);
 
 // Tools that dump or restore a time series use MongoDB's collection of its buckets. They would find it empty here, or fill
-// a collection that nobody reads.
+// a collection that queries of the time series do not read.
 absl::Status RefuseBuckets(const Command& command);
 
 // How a collection with these options lists its index on `_id`. Empty: not at all.

@@ -12,8 +12,8 @@ namespace terrane::mongo {
 // have it. `waits`: until it is built.
 Task FitIdIndex(Command& command, bool waits = true);
 
-// Below feature level 20, an `_id` may be longer than a value of an index. Nobody has asked for this index, so it gives way to
-// such a write.
+// Below feature level 20, an `_id` may be longer than a value of an index. The user did not create this index, so
+// Terrane drops it to accept such a write.
 bool MustDropIdIndex(const Command& command, const v1::BulkOperation& statement);
 Task DropIdIndex(Command& command);
 

@@ -66,7 +66,7 @@ std::string TermOf(std::string_view word, const Language& language, Exactness ex
   }
   const std::string lower = Folded(word, language, {.accents = true});
   if (language.IsStopWord(lower)) return "";
-  // Folded also mends what is not UTF-8, which the stemmer could not read.
+  // The stemmer reads only valid UTF-8. Folded also replaces invalid bytes.
   const std::string stem =
       language.Stem(exactness.letter_case ? Folded(word, language, {.letter_case = true, .accents = true}) : lower);
   return Folded(stem, language, {.letter_case = true, .accents = exactness.accents});

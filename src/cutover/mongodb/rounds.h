@@ -41,7 +41,7 @@ class Rounds {
   absl::StatusOr<bool> ReadTerrane();
   absl::Status LosePosition(std::string* token, const std::string& why);
   absl::Status Apply(const Changes& changes, bool of_mongodb);
-  // A stream goes on from where it was read. But the state keeps its position until the changes of time series are copied.
+  // A stream continues after its last read. The state keeps the old position until the changes of time series are copied.
   const std::string& PositionIn(bool of_mongodb) const;
   void Advance(bool of_mongodb, const std::string& token);
   // Returns whether they are copied. `has_read_all`: the streams have no further changes.

@@ -4,7 +4,7 @@
 //   ... stages make one or many documents of `small` ...
 //   std::string_view whole = shared.Join(each_of_them);
 //
-// Split leaves out the fields that nobody needs. Those that are only needed after Join stay where they are, and a short
+// Split leaves out the fields that no stage needs. Those that are only needed after Join stay where they are, and a short
 // element stands for each series of them. The stages must pass on the fields that they do not name.
 //
 // Pure; not thread-safe.

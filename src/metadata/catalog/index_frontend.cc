@@ -166,7 +166,7 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
   TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
-  // Nobody has asked for `_id_` and `_time_`.
+  // Terrane creates `_id_` and `_time_` by itself.
   const auto counts = [&](const v1::Index& one) {
     return one.name() != "_id_" && !document::IsTimeIndex(collection->options(), one.name());
   };

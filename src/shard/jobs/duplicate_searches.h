@@ -50,7 +50,7 @@ class DuplicateSearches {
     std::optional<terrane::v1::IndexesStatus> result;  // has only the fields of a search
   };
 
-  // Forgets the searches for which nobody asks any more. REQUIRES: the mutex is held.
+  // Forgets the searches that are no longer polled. REQUIRES: the mutex is held.
   void ForgetUnwanted();
   absl::StatusOr<terrane::v1::IndexesStatus> Run(const Name& name, const Worked& worked);
 
