@@ -42,6 +42,11 @@ def poses_as_a_replica_set(site: Site) -> None:
         client.shop.c.insert_one({})
         assert client.admin.command("hello")["electionId"] > before["electionId"]
         cluster.run("cluster", "restart", names[primary[1]])
+    # A shard without followers answers these reads from its leader, so they see each acknowledged write.
+    counted = client.shop.counted.with_options(read_preference=pymongo.ReadPreference.SECONDARY_PREFERRED)
+    for number in range(50):
+        counted.insert_one({})
+        assert counted.count_documents({}) == number + 1
     # With a label, the driver would run a transaction again that the other proxy may have committed.
     reply = client.admin.command("commitTransaction", txnNumber=Int64(999), autocommit=False, check=False)
     assert reply["code"] == 251 and "errorLabels" not in reply, reply

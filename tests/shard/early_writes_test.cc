@@ -100,9 +100,10 @@ class EarlyWriteTest : public ShardFixture {
     });
     done.get_future().get();
   }
-  std::future<absl::Status> ReadLater(v1::ShardGetResponse* response) {
-    return std::async(std::launch::async, [this, response] {
+  std::future<absl::Status> ReadLater(v1::ShardGetResponse* response, v1::ReadMode mode = v1::LINEARIZABLE) {
+    return std::async(std::launch::async, [this, response, mode] {
       v1::ShardGetRequest request;
+      request.mutable_read()->set_mode(mode);
       *request.mutable_route() = RouteTo();
       request.mutable_key()->set_shard_key(KeyOf("a"));
       request.mutable_key()->set_id(IdOf(1));
@@ -150,6 +151,23 @@ TEST_F(EarlyWriteTest, IsAnsweredWhenItIsCommittedAndNotYetApplied) {
   LetGo(std::move(proposal));
   EXPECT_TRUE(read.get().ok());
   EXPECT_EQ(ToJson(found.document()), R"({"_id":1,"k":"a","n":2})");
+}
+
+TEST_F(EarlyWriteTest, IsSeenByReadsOfEveryModeOnTheLeader) {
+  int n = 1;
+  for (const v1::ReadMode mode : {v1::LOCAL, v1::FOLLOWER}) {
+    log_.SetLeaderContact(host_->core().clock->Now());
+    auto call = Increment(v1::MAJORITY);
+    FakeLog::Proposal proposal = TakeNext();
+    OnApplyThread(proposal.committed);
+    EXPECT_TRUE(call->answer.get().ok());
+    v1::ShardGetResponse found;
+    auto read = ReadLater(&found, mode);
+    EXPECT_EQ(read.wait_for(std::chrono::milliseconds(50)), std::future_status::timeout);
+    LetGo(std::move(proposal));
+    EXPECT_TRUE(read.get().ok());
+    EXPECT_EQ(ToJson(found.document()), StrCat(R"({"_id":1,"k":"a","n":)", ++n, "}"));
+  }
 }
 
 TEST_F(EarlyWriteTest, ReadsAndOtherWritesComeAfterIt) {

@@ -64,9 +64,9 @@ void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange ran
 
 void ReadPath::LookAfterEarlyWrites(const CallState& call, const v1::Route* route, KeyRange range,
                                     const v1::ReadOptions& read, std::span<const CopyId> copies, OnView then) {
-  if (read.mode() == v1::FOLLOWER || !core_->early_writes->Any())
-    return Look(call, route, std::move(range), read, copies, std::move(then));
-  // Clients must see their writes that were answered early, so wait until those are applied.
+  if (!core_->early_writes->Any()) return Look(call, route, std::move(range), read, copies, std::move(then));
+  // Clients must see their writes that were answered early, so wait until those are applied. Only a leader has
+  // any. It also gets the reads of mode FOLLOWER if there is no other replica.
   core_->early_writes->WhenEnded([this, call, route, range = std::move(range), read, copies, then = std::move(then)] {
     if (core_->executor->Post([=, this] { Look(call, route, range, read, copies, then); })) return;
     then(Unavailable("the server is overloaded or stopping"));
