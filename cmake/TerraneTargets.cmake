@@ -50,6 +50,16 @@ function(terrane_library name)
   set_target_properties(link_alone_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/link_alone)
 endfunction()
 
+# terrane_hot(library)
+# For the libraries whose code runs for each document of a search. These options save about a tenth of its time: a whole
+# library exceeds what gcc inlines in one unit, and a vector load waits for the two stores that have just written its halves.
+function(terrane_hot name)
+  if(TERRANE_WHOLE_LIBRARIES AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize --param=inline-unit-growth=120
+                                           --param=max-inline-insns-auto=30)
+  endif()
+endfunction()
+
 # terrane_program(name SOURCES files... DEPS targets...)
 # An executable in <build>/bin. The programs find each other there.
 function(terrane_program name)

@@ -15,11 +15,16 @@ std::optional<PackedStrings> PackedStrings::WithEnds(std::string bytes, std::vec
 
 std::optional<PackedStrings> PackedStrings::OfSized(std::string bytes) {
   PackedStrings strings;
-  for (size_t end = 0; end < bytes.size();) {
+  constexpr size_t kBytesAhead = 2048;
+  for (size_t end = 0, ahead = 0; end < bytes.size();) {
     uint32_t size = 0;
     if (bytes.size() - end >= sizeof(size)) std::memcpy(&size, &bytes[end], sizeof(size));
     if (size < sizeof(size) || size > bytes.size() - end) return std::nullopt;
     end += size;
+    // Another core has written the page, and each size would wait for the one before it.
+    for (ahead = std::max(ahead, end); size < kBytesAhead && ahead < std::min(bytes.size(), end + kBytesAhead);
+         ahead += 64)
+      __builtin_prefetch(&bytes[ahead]);
     strings.ends_.push_back(static_cast<uint32_t>(end));
   }
   strings.bytes_ = std::move(bytes);

@@ -39,4 +39,10 @@ std::string Builder::Finish() const {
   return out;
 }
 
+ArrayBuilder& ArrayBuilder::Add(ValueView value) {
+  AppendArrayHead(static_cast<uint8_t>(value.type()), static_cast<size_t>(size_++), &fields_.bytes_);
+  fields_.bytes_.append(value.bytes());
+  return *this;
+}
+
 }  // namespace terrane::document

@@ -43,8 +43,12 @@ class Builder {
     }
   }
   Builder& AppendNull(std::string_view name) { return Append(name, Value::Null()); }
-  Builder& AppendDocument(std::string_view name, std::string_view bson) { return Append(name, Value::Document(bson)); }
-  Builder& AppendArray(std::string_view name, std::string_view bson) { return Append(name, Value::Array(bson)); }
+  Builder& AppendDocument(std::string_view name, std::string_view bson) {
+    return Append(name, ValueView(Type::kDocument, bson));
+  }
+  Builder& AppendArray(std::string_view name, std::string_view bson) {
+    return Append(name, ValueView(Type::kArray, bson));
+  }
   // Appends a whole element, as Field::element contains it.
   Builder& AppendElement(std::string_view element);
 
@@ -52,6 +56,8 @@ class Builder {
   std::string Finish() const;
 
  private:
+  friend class ArrayBuilder;
+
   std::string bytes_;
 };
 
@@ -62,7 +68,9 @@ class ArrayBuilder {
     fields_.Append(std::to_string(size_++), value);
     return *this;
   }
-  ArrayBuilder& AddDocument(std::string_view bson) { return Add(Value::Document(bson)); }
+  ArrayBuilder& Add(ValueView value);
+  ArrayBuilder& Add(const Value& value) { return Add(value.view()); }
+  ArrayBuilder& AddDocument(std::string_view bson) { return Add(ValueView(Type::kDocument, bson)); }
   int size() const { return size_; }
   std::string Finish() const { return fields_.Finish(); }
 

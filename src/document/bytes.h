@@ -17,11 +17,14 @@ namespace terrane::document {
 
 static_assert(std::endian::native == std::endian::little, "BSON is read in place");
 
-// Ends the process if `condition` is false: our own code has broken a rule of this library.
-inline void Require(bool condition, const char* promise) {
-  if (condition) return;
+[[noreturn, gnu::cold]] inline void BreakPromise(const char* promise) {
   std::fprintf(stderr, "terrane::document: broken promise: %s\n", promise);
   std::abort();
+}
+
+// Ends the process if `condition` is false: our own code has broken a rule of this library.
+inline void Require(bool condition, const char* promise) {
+  if (!condition) BreakPromise(promise);
 }
 
 template <typename T>
@@ -45,14 +48,14 @@ void AppendBig(T value, std::string* out) {
 
 template <typename T>
 T LoadBig(std::string_view bytes) {
-  uint64_t value = 0;
-  for (size_t i = 0; i < sizeof(T); ++i) value = value << 8 | static_cast<uint8_t>(bytes[i]);
-  return static_cast<T>(value);
+  uint64_t big = 0;
+  std::memcpy(&big, bytes.data(), sizeof(T));
+  return static_cast<T>(be64toh(big) >> 8 * (sizeof(big) - sizeof(T)));
 }
 
 // Begins a document. Returns its start, which CloseDocument needs.
 inline size_t OpenDocument(std::string* out) {
-  out->append(4, '\0');
+  AppendLittle(uint32_t{0}, out);
   return out->size() - 4;
 }
 
@@ -67,6 +70,17 @@ inline void AppendElementHead(uint8_t type, std::string_view name, std::string* 
   WorkMeter::Check();
   out->push_back(static_cast<char>(type));
   out->append(name);
+  out->push_back('\0');
+}
+
+// The same for the element of an array with this number.
+inline void AppendArrayHead(uint8_t type, size_t number, std::string* out) {
+  if (number >= 1000) return AppendElementHead(type, std::to_string(number), out);
+  WorkMeter::Check();
+  out->push_back(static_cast<char>(type));
+  if (number >= 100) out->push_back(static_cast<char>('0' + number / 100));
+  if (number >= 10) out->push_back(static_cast<char>('0' + number / 10 % 10));
+  out->push_back(static_cast<char>('0' + number % 10));
   out->push_back('\0');
 }
 

@@ -83,7 +83,13 @@ std::string Collation::EncodeKey(ValueView value) const {
 }
 
 std::string Collation::KeyOf(const SortOrder& order, std::string_view document) const {
-  if (is_simple()) return order.KeyOf(document);
+  std::string key;
+  SetKey(order, document, &key);
+  return key;
+}
+
+void Collation::SetKey(const SortOrder& order, std::string_view document, std::string* key) const {
+  if (is_simple()) return order.SetKey(document, key);
   Builder folded;
   for (const Field& field : Fields(document)) {
     const auto begins_here = [&field](const SortOrder::Part& part) {
@@ -91,7 +97,7 @@ std::string Collation::KeyOf(const SortOrder& order, std::string_view document) 
     };
     if (std::ranges::any_of(order.parts(), begins_here)) folded.Append(field.name, Fold(field.value));
   }
-  return order.KeyOf(folded.Finish());
+  order.SetKey(folded.Finish(), key);
 }
 
 std::string Collation::InFilter(std::string_view filter) const {

@@ -50,8 +50,9 @@ class Collation {
   }
   void AppendKey(ValueView value, std::string* out) const;
   std::string EncodeKey(ValueView value) const;
-  // Like SortOrder::KeyOf.
+  // Like those of SortOrder.
   std::string KeyOf(const SortOrder& order, std::string_view document) const;
+  void SetKey(const SortOrder& order, std::string_view document, std::string* key) const;
 
   // The filter with this collation, unless it names one itself. An empty filter matches all documents.
   std::string InFilter(std::string_view filter) const;

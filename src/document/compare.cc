@@ -1,6 +1,7 @@
 #include <algorithm>
 #include <compare>
 
+#include "document/expression/plain_numbers.h"
 #include "document/number.h"
 #include "document/value.h"
 
@@ -17,13 +18,6 @@ int CompareText(std::string_view a, std::string_view b) {
 template <typename T>
 int CompareThree(T a, T b) {
   return Sign(a <=> b);
-}
-
-int CompareNumbers(ValueView a, ValueView b) {
-  bool integers = a.type() != Type::kDouble && a.type() != Type::kDecimal128 && b.type() != Type::kDouble &&
-                  b.type() != Type::kDecimal128;
-  if (integers) return CompareThree(a.AsInt64(), b.AsInt64());
-  return Sign(Canonical(a) <=> Canonical(b));
 }
 
 // Compares the fields of documents by type, name and value, and elements of arrays without the names. If one ends
@@ -110,7 +104,7 @@ int TypeRank(Type type) {
 }
 
 int Compare(ValueView a, ValueView b) {
-  if (a.type() == Type::kInt32 && b.type() == Type::kInt32) return CompareThree(a.AsInt32(), b.AsInt32());
+  if (const std::optional<int> order = OrderOfPlainNumbers(a, b)) return *order;
   if (int by_rank = CompareThree(TypeRank(a.type()), TypeRank(b.type()))) return by_rank;
   switch (a.type()) {
     case Type::kMinKey:
@@ -122,7 +116,7 @@ int Compare(ValueView a, ValueView b) {
     case Type::kInt64:
     case Type::kDouble:
     case Type::kDecimal128:
-      return CompareNumbers(a, b);
+      return Sign(Canonical(a) <=> Canonical(b));
     case Type::kString:
     case Type::kSymbol:
     case Type::kCode:

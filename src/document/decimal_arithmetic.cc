@@ -4,6 +4,7 @@
 #include <cmath>
 
 #include "document/bytes.h"
+#include "document/number.h"
 
 // In decimal_operators.c. The pointers must refer to 16 aligned bytes.
 extern "C" {
@@ -45,7 +46,11 @@ Decimal128 Multiply(Decimal128 a, Decimal128 b) {
 
 Decimal128 ToDecimal(ValueView number) {
   if (number.type() == Type::kDecimal128) return number.AsDecimal128();
-  if (number.type() != Type::kDouble) return FromText(std::to_string(number.AsInt64()));
+  if (number.type() != Type::kDouble) {
+    const bool negative = number.AsInt64() < 0;
+    const auto bits = static_cast<uint64_t>(number.AsInt64());
+    return PutTogether({.negative = negative, .coefficient = negative ? 0 - bits : bits});
+  }
   const double value = number.AsDouble();
   if (std::isnan(value)) return FromText("NaN");
   if (std::isinf(value)) return FromText(value < 0 ? "-Infinity" : "Infinity");

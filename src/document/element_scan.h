@@ -64,4 +64,13 @@ inline constexpr std::array<ValueShape, 256> kValueShapes = [] {
   return at;
 }
 
+// Most names are too short for memcmp.
+[[gnu::always_inline]] inline bool SameName(std::string_view a, std::string_view b) {
+  const size_t size = a.size();
+  if (size != b.size()) return false;
+  if (size < 4) return size == 0 || (a[0] == b[0] && a[size / 2] == b[size / 2] && a[size - 1] == b[size - 1]);
+  return LoadLittle<uint32_t>(a, size - 4) == LoadLittle<uint32_t>(b, size - 4) &&
+         LoadLittle<uint32_t>(a) == LoadLittle<uint32_t>(b) && (size <= 8 || a == b);
+}
+
 }  // namespace terrane::document

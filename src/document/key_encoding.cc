@@ -113,16 +113,13 @@ Tag TagOf(ValueView value) {
 
 void AppendNumberBody(const CanonicalNumber& number, std::string* out) {
   if (number.klass == CanonicalNumber::Class::kNaN || number.klass == CanonicalNumber::Class::kZero) return;
-  size_t start = out->size();
-  AppendBig(std::bit_cast<uint64_t>(number.floor), out);
-  out->push_back(number.exact ? 0 : 1);
-  if (!number.exact) {
-    AppendBig(static_cast<uint16_t>(number.exponent + kExponentOffset), out);
-    AppendBig(static_cast<uint64_t>(number.coefficient >> 64), out);
-    AppendBig(static_cast<uint64_t>(number.coefficient), out);
-  }
-  if (number.klass != CanonicalNumber::Class::kNegative) return;
-  for (size_t i = start; i < out->size(); ++i) (*out)[i] = static_cast<char>(~(*out)[i]);
+  const uint64_t flip = number.klass == CanonicalNumber::Class::kNegative ? UINT64_MAX : 0;
+  AppendBig(std::bit_cast<uint64_t>(number.floor) ^ flip, out);
+  out->push_back(static_cast<char>((number.exact ? 0U : 1U) ^ flip));
+  if (number.exact) return;
+  AppendBig(static_cast<uint16_t>(static_cast<uint64_t>(number.exponent + kExponentOffset) ^ flip), out);
+  AppendBig(static_cast<uint64_t>(number.coefficient >> 64) ^ flip, out);
+  AppendBig(static_cast<uint64_t>(number.coefficient) ^ flip, out);
 }
 
 void AppendBody(ValueView value, std::string* out);
@@ -231,35 +228,23 @@ class Decoder {
   }
 
   bool Number(bool negative, Value* out) {
+    const uint64_t flip = negative ? UINT64_MAX : 0;
     std::string_view raw;
     if (!Take(9, &raw)) return false;
-    std::string bytes(raw);
-    bool inexact = (static_cast<uint8_t>(bytes[8]) ^ (negative ? 0xFF : 0)) != 0;
-    if (inexact) {
-      if (!Take(kInexactBytes, &raw)) return false;
-      bytes += raw;
-    }
-    if (negative) {
-      for (char& c : bytes) c = static_cast<char>(~c);
-    }
+    const auto is_inexact = static_cast<uint8_t>(LoadBig<uint8_t>(raw.substr(8)) ^ flip);
     CanonicalNumber number;
     number.klass = negative ? CanonicalNumber::Class::kNegative : CanonicalNumber::Class::kPositive;
-    number.floor = std::bit_cast<double>(LoadBig<uint64_t>(bytes));
-    number.exact = !inexact;
-    if (inexact) {
-      number.exponent = LoadBig<uint16_t>(std::string_view(bytes).substr(9)) - kExponentOffset;
-      number.coefficient = static_cast<Uint128>(LoadBig<uint64_t>(std::string_view(bytes).substr(11))) << 64 |
-                           LoadBig<uint64_t>(std::string_view(bytes).substr(19));
+    number.floor = std::bit_cast<double>(LoadBig<uint64_t>(raw) ^ flip);
+    number.exact = is_inexact == 0;
+    if (!number.exact) {
+      if (is_inexact != 1 || !Take(kInexactBytes, &raw)) return false;
+      number.exponent = static_cast<uint16_t>(LoadBig<uint16_t>(raw) ^ flip) - kExponentOffset;
+      number.coefficient = static_cast<Uint128>(LoadBig<uint64_t>(raw.substr(2)) ^ flip) << 64 |
+                           (LoadBig<uint64_t>(raw.substr(10)) ^ flip);
     }
-    if (bytes[8] != 0 && bytes[8] != 1) return false;
     *out = FromCanonical(number);
     // Accept only bytes that the encoder would write.
-    std::string again;
-    AppendNumberBody(Canonical(*out), &again);
-    if (negative) {
-      for (char& c : bytes) c = static_cast<char>(~c);
-    }
-    return again == bytes;
+    return !std::signbit(number.floor) && std::is_eq(Canonical(*out) <=> number);
   }
 
   bool Document(Value* out, int depth) {
@@ -440,6 +425,13 @@ std::optional<double> DoubleOfKey(std::string_view encoded) {
   if (encoded.size() != kExactBytes || (encoded[0] != kPositiveTag && encoded[0] != kNegativeTag)) return std::nullopt;
   const auto bits = LoadBig<uint64_t>(encoded.substr(1));
   return encoded[0] == kPositiveTag ? std::bit_cast<double>(bits) : -std::bit_cast<double>(~bits);
+}
+
+std::optional<std::string_view> TextOfKey(std::string_view encoded) {
+  if (!encoded.starts_with(static_cast<char>(kStringTag)) || encoded.size() < 3 ||
+      encoded.find('\0') != encoded.size() - 2)
+    return std::nullopt;
+  return encoded.substr(1, encoded.size() - 3);
 }
 
 absl::StatusOr<size_t> KeySize(std::string_view bytes) {

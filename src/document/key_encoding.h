@@ -55,6 +55,8 @@ absl::StatusOr<Value> DecodeKey(std::string_view* rest);
 
 // The number in one whole encoding, if a double has it exactly and it is not NaN. Much cheaper than DecodeKey.
 std::optional<double> DoubleOfKey(std::string_view encoded);
+// The same for a string without NUL.
+std::optional<std::string_view> TextOfKey(std::string_view encoded);
 
 // Returns the size of the first encoding. kDataLoss as above.
 absl::StatusOr<size_t> KeySize(std::string_view bytes);

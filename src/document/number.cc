@@ -2,6 +2,8 @@
 
 #include <bson/bson.h>
 
+#include <array>
+#include <bit>
 #include <cmath>
 #include <limits>
 #include <string>
@@ -9,6 +11,7 @@
 
 #include "absl/strings/charconv.h"
 #include "document/bytes.h"
+#include "document/expression/plain_numbers.h"
 
 namespace terrane::document {
 namespace {
@@ -17,10 +20,15 @@ constexpr int kExponentBias = 6176;
 constexpr int kMaxExponent = 6111;
 constexpr int kDigits = 34;
 
+constexpr int kLongDigits = 19;
+
+constexpr std::array<Uint128, kDigits + 1> kPowersOfTen = [] {
+  std::array<Uint128, kDigits + 1> powers{1};
+  for (size_t n = 1; n < powers.size(); ++n) powers[n] = 10 * powers[n - 1];
+  return powers;
+}();
 constexpr Uint128 PowerOfTen(int n) {
-  Uint128 power = 1;
-  for (; n > 0; --n) power *= 10;
-  return power;
+  return kPowersOfTen[static_cast<size_t>(n)];
 }
 constexpr Uint128 kCoefficientEnd = PowerOfTen(kDigits);
 
@@ -120,7 +128,17 @@ CanonicalNumber FromInt64(int64_t value) {
   bool negative = value < 0;
   uint64_t magnitude = negative ? 0 - static_cast<uint64_t>(value) : static_cast<uint64_t>(value);
   if (magnitude <= uint64_t{1} << 53) return FromDouble(static_cast<double>(value));
-  return FromDecimal(negative, magnitude, 0);
+  const auto lost_bits = static_cast<int>(std::bit_width(magnitude)) - std::numeric_limits<double>::digits;
+  const uint64_t floor = magnitude >> lost_bits << lost_bits;
+  CanonicalNumber out{.klass = negative ? CanonicalNumber::Class::kNegative : CanonicalNumber::Class::kPositive,
+                      .floor = static_cast<double>(floor),
+                      .exact = floor == magnitude};
+  if (out.exact) return out;
+  int digits = kLongDigits;
+  while (magnitude < PowerOfTen(digits - 1)) --digits;
+  out.exponent = digits - kDigits;
+  out.coefficient = magnitude * PowerOfTen(-out.exponent);
+  return out;
 }
 
 }  // namespace
@@ -210,22 +228,22 @@ Value FromCanonical(const CanonicalNumber& number) {
     bool integral = std::trunc(value) == value && value >= -0x1p63 && value < 0x1p63;
     return integral ? integer(static_cast<int64_t>(value)) : Value::Double(value);
   }
+  // With 34 digits, a long has a negative exponent. -2^63 is exact as a double, so it is handled above.
+  if (number.exponent < 0 && number.exponent >= -kDigits) {
+    const Uint128 unit = PowerOfTen(-number.exponent), whole = number.coefficient / unit;
+    if (whole * unit == number.coefficient && whole < Uint128{1} << 63)
+      return integer(negative ? -static_cast<int64_t>(whole) : static_cast<int64_t>(whole));
+  }
   DecimalParts parts{.negative = negative, .exponent = number.exponent, .coefficient = number.coefficient};
   while (parts.coefficient % 10 == 0 && parts.exponent < kMaxExponent) {
     parts.coefficient /= 10;
     ++parts.exponent;
   }
-  constexpr int kLongDigits = 19;
-  if (parts.exponent >= 0 && parts.exponent < kLongDigits && parts.coefficient < PowerOfTen(kLongDigits)) {
-    Uint128 whole = parts.coefficient * PowerOfTen(parts.exponent);
-    // -2^63 is exact as a double, so it is handled above.
-    if (whole < Uint128{1} << 63) return integer(negative ? -static_cast<int64_t>(whole) : static_cast<int64_t>(whole));
-  }
   return Value::Decimal(PutTogether(parts));
 }
 
 std::optional<int64_t> ValueView::ToInt64() const {
-  if (!IsNumber()) return std::nullopt;
+  if (type() != Type::kDecimal128) return WholeValueOf(*this);
   Value plain = FromCanonical(Canonical(*this));
   if (plain.type() == Type::kInt32 || plain.type() == Type::kInt64) return plain.view().AsInt64();
   return std::nullopt;

@@ -50,7 +50,9 @@ absl::StatusOr<std::string> Projection::ApplyWithIndex(std::string_view doc, std
   return Metered([&]() -> absl::StatusOr<std::string> {
     evaluation->Begin(doc);
     if (keeps_everything()) return std::string(doc);
+    constexpr size_t kUsualResultBytes = 127;
     std::string result;
+    result.reserve(std::min(doc.size(), kUsualResultBytes));
     const ProjectionOptions options{.most_bytes = MostBytesOfResult(doc), .matched_index = matched_index};
     TERRANE_RETURN_IF_ERROR(ApplyProjectionTree(*tree_, doc, options, evaluation, &result));
     return result;

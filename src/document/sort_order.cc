@@ -2,7 +2,9 @@
 
 #include <algorithm>
 #include <optional>
+#include <span>
 
+#include "absl/container/inlined_vector.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
@@ -97,7 +99,7 @@ class ArraySortKey {
     AppendSortKey(parts_[part], value, &(*keys)[part]);
   }
 
-  void FromDocument(std::string_view doc, const std::vector<Pending>& pending, Keys* keys) const {
+  void FromDocument(std::string_view doc, std::span<const Pending> pending, Keys* keys) const {
     std::vector<Group> groups;
     for (const Pending& part : pending) {
       const SortStop stop = FollowSortPath(doc, part.path);
@@ -128,8 +130,8 @@ class ArraySortKey {
     }
   }
 
-  void FromElement(ValueView element, const std::vector<Pending>& pending, Keys* keys) const {
-    std::vector<Pending> inside;
+  void FromElement(ValueView element, std::span<const Pending> pending, Keys* keys) const {
+    absl::InlinedVector<Pending, 4> inside;
     for (const Pending& part : pending) {
       if (part.path.empty()) {
         Set(part.part, element, keys);
@@ -142,7 +144,7 @@ class ArraySortKey {
     if (!inside.empty()) FromDocument(element.AsDocument(), inside, keys);
   }
 
-  static bool ComesBefore(const Keys& a, const Keys& b, const std::vector<Pending>& parts) {
+  static bool ComesBefore(const Keys& a, const Keys& b, std::span<const Pending> parts) {
     for (const Pending& part : parts) {
       if (const int order = a[part.part].compare(b[part.part]); order != 0) return order < 0;
     }
@@ -194,13 +196,21 @@ std::string SortOrder::ToString() const {
 }
 
 std::string SortOrder::KeyOf(std::string_view document) const {
-  std::string out;
+  std::string key;
+  SetKey(document, &key);
+  return key;
+}
+
+void SortOrder::SetKey(std::string_view document, std::string* key) const {
+  key->clear();
   for (const Part& part : parts_) {
     const SortStop stop = FollowSortPath(document, part.path);
-    if (stop.expands) return ArraySortKey(parts_, document).Join();
-    AppendSortKey(part, stop.value, &out);
+    if (stop.expands) {
+      *key = ArraySortKey(parts_, document).Join();
+      return;
+    }
+    AppendSortKey(part, stop.value, key);
   }
-  return out;
 }
 
 int SortOrder::Compare(std::string_view a, std::string_view b) const {
@@ -210,7 +220,7 @@ int SortOrder::Compare(std::string_view a, std::string_view b) const {
 void AppendKeyDescending(ValueView value, std::string* out) {
   const size_t start = out->size();
   AppendKey(value, out);
-  for (size_t i = start; i < out->size(); ++i) (*out)[i] = static_cast<char>(~(*out)[i]);
+  for (char& byte : std::span(*out).subspan(start)) byte = static_cast<char>(~byte);
 }
 
 }  // namespace terrane::document

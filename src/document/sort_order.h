@@ -48,6 +48,8 @@ class SortOrder {
   // A key whose memcmp order is the order of the documents. It has one encoding for each part (key_encoding.h); those
   // of descending parts have all bits inverted. Two keys are the same if the order does not tell the documents apart.
   std::string KeyOf(std::string_view document) const;
+  // The same into a buffer that is used again.
+  void SetKey(std::string_view document, std::string* key) const;
   // Returns < 0, 0 or > 0. To sort many documents, compute their keys once instead.
   int Compare(std::string_view a, std::string_view b) const;
 

@@ -24,6 +24,7 @@ std::string_view LengthPrefixed(std::string_view bytes) {
 
 std::string LengthPrefix(std::string_view text) {
   std::string out;
+  out.reserve(sizeof(uint32_t) + text.size() + 1);
   AppendLittle<uint32_t>(static_cast<uint32_t>(text.size() + 1), &out);
   out.append(text);
   out.push_back('\0');
@@ -32,9 +33,7 @@ std::string LengthPrefix(std::string_view text) {
 
 template <typename T>
 std::string Little(T value) {
-  std::string out;
-  AppendLittle(value, &out);
-  return out;
+  return {reinterpret_cast<const char*>(&value), sizeof(value)};
 }
 
 }  // namespace
@@ -87,97 +86,76 @@ std::string_view TypeName(Type type) {
   return "unknown";
 }
 
-bool ValueView::IsNumber() const {
-  return type_ == Type::kInt32 || type_ == Type::kInt64 || type_ == Type::kDouble || type_ == Type::kDecimal128;
-}
-
-double ValueView::AsDouble() const {
-  Require(type_ == Type::kDouble, "AsDouble of a double");
-  return LoadLittle<double>(bytes_);
-}
-
-int32_t ValueView::AsInt32() const {
-  Require(type_ == Type::kInt32, "AsInt32 of an int");
-  return LoadLittle<int32_t>(bytes_);
-}
-
-int64_t ValueView::AsInt64() const {
-  if (type_ == Type::kInt32) return LoadLittle<int32_t>(bytes_);
-  Require(type_ == Type::kInt64, "AsInt64 of an int or long");
-  return LoadLittle<int64_t>(bytes_);
+void ValueView::Misused(const char* promise) {
+  BreakPromise(promise);
 }
 
 Decimal128 ValueView::AsDecimal128() const {
-  Require(type_ == Type::kDecimal128, "AsDecimal128 of a decimal");
-  return {.high = LoadLittle<uint64_t>(bytes_, 8), .low = LoadLittle<uint64_t>(bytes_)};
+  Require(type() == Type::kDecimal128, "AsDecimal128 of a decimal");
+  return {.high = LoadLittle<uint64_t>(bytes(), 8), .low = LoadLittle<uint64_t>(bytes())};
 }
 
 bool ValueView::AsBool() const {
-  Require(type_ == Type::kBool, "AsBool of a bool");
-  return LoadLittle<uint8_t>(bytes_) != 0;
+  Require(type() == Type::kBool, "AsBool of a bool");
+  return LoadLittle<uint8_t>(bytes()) != 0;
 }
 
 int64_t ValueView::AsDateMs() const {
-  Require(type_ == Type::kDate, "AsDateMs of a date");
-  return LoadLittle<int64_t>(bytes_);
+  Require(type() == Type::kDate, "AsDateMs of a date");
+  return LoadLittle<int64_t>(bytes());
 }
 
 uint64_t ValueView::AsTimestamp() const {
-  Require(type_ == Type::kTimestamp, "AsTimestamp of a timestamp");
-  return LoadLittle<uint64_t>(bytes_);
+  Require(type() == Type::kTimestamp, "AsTimestamp of a timestamp");
+  return LoadLittle<uint64_t>(bytes());
 }
 
 std::string_view ValueView::AsString() const {
-  Require(type_ == Type::kString || type_ == Type::kSymbol || type_ == Type::kCode, "AsString of a string");
-  return LengthPrefixed(bytes_);
-}
-
-std::string_view ValueView::AsDocument() const {
-  Require(IsContainer(), "AsDocument of an object or array");
-  return bytes_;
+  Require(type() == Type::kString || type() == Type::kSymbol || type() == Type::kCode, "AsString of a string");
+  return LengthPrefixed(bytes());
 }
 
 std::string_view ValueView::AsObjectId() const {
-  Require(type_ == Type::kObjectId, "AsObjectId of an objectId");
-  return bytes_;
+  Require(type() == Type::kObjectId, "AsObjectId of an objectId");
+  return bytes();
 }
 
 std::string_view ValueView::AsBinary() const {
-  Require(type_ == Type::kBinary, "AsBinary of a binData");
-  return bytes_.substr(std::min<size_t>(5, bytes_.size()));
+  Require(type() == Type::kBinary, "AsBinary of a binData");
+  return bytes().substr(std::min<size_t>(5, bytes().size()));
 }
 
 uint8_t ValueView::BinarySubtype() const {
-  Require(type_ == Type::kBinary, "BinarySubtype of a binData");
-  return LoadLittle<uint8_t>(bytes_, 4);
+  Require(type() == Type::kBinary, "BinarySubtype of a binData");
+  return LoadLittle<uint8_t>(bytes(), 4);
 }
 
 std::string_view ValueView::RegexPattern() const {
-  Require(type_ == Type::kRegex, "RegexPattern of a regex");
-  return CString(bytes_);
+  Require(type() == Type::kRegex, "RegexPattern of a regex");
+  return CString(bytes());
 }
 
 std::string_view ValueView::RegexOptions() const {
-  return CString(bytes_.substr(std::min(RegexPattern().size() + 1, bytes_.size())));
+  return CString(bytes().substr(std::min(RegexPattern().size() + 1, bytes().size())));
 }
 
 std::string_view ValueView::DbPointerRef() const {
-  Require(type_ == Type::kDbPointer, "DbPointerRef of a dbPointer");
-  return LengthPrefixed(bytes_);
+  Require(type() == Type::kDbPointer, "DbPointerRef of a dbPointer");
+  return LengthPrefixed(bytes());
 }
 
 std::string_view ValueView::DbPointerId() const {
-  Require(type_ == Type::kDbPointer, "DbPointerId of a dbPointer");
-  return bytes_.size() < 12 ? std::string_view() : bytes_.substr(bytes_.size() - 12);
+  Require(type() == Type::kDbPointer, "DbPointerId of a dbPointer");
+  return bytes().size() < 12 ? std::string_view() : bytes().substr(bytes().size() - 12);
 }
 
 std::string_view ValueView::CodeText() const {
-  Require(type_ == Type::kCodeWithScope, "CodeText of code with scope");
-  return LengthPrefixed(bytes_.substr(std::min<size_t>(4, bytes_.size())));
+  Require(type() == Type::kCodeWithScope, "CodeText of code with scope");
+  return LengthPrefixed(bytes().substr(std::min<size_t>(4, bytes().size())));
 }
 
 std::string_view ValueView::CodeScope() const {
-  return bytes_.substr(std::min(8 + CodeText().size() + 1, bytes_.size()));
+  return bytes().substr(std::min(8 + CodeText().size() + 1, bytes().size()));
 }
 
 Value Value::Null() {
@@ -278,7 +256,7 @@ void Fields::Iterator::Read() {
 std::optional<ValueView> FindDirect(std::string_view bson, std::string_view name) {
   Field field;
   for (std::string_view rest = BytesOfElements(bson); TakeElement(&rest, &field);) {
-    if (field.name == name) return field.value;
+    if (SameName(field.name, name)) return field.value;
   }
   return std::nullopt;
 }

@@ -6,6 +6,7 @@
 #pragma once
 
 #include <cstdint>
+#include <cstring>
 #include <iterator>
 #include <optional>
 #include <string>
@@ -56,20 +57,23 @@ struct Decimal128 {
 std::optional<Decimal128> DecimalFromString(std::string_view text);
 std::string DecimalToString(Decimal128 value);
 
-// A view of a value in BSON bytes, which must outlive it. It has two words, so pass it by value.
+// A view of a value in BSON bytes, which must outlive it. It fits into two registers, so pass it by value.
 //
 // Call an accessor only for the types in its comment. This is checked, and a mistake ends the process.
 class ValueView {
  public:
   // `bytes` is the value in BSON, without type byte and name. The default is null.
   ValueView() = default;
-  ValueView(Type type, std::string_view bytes) : bytes_(bytes), type_(type) {}
+  ValueView(Type type, std::string_view bytes)
+      : data_(bytes.data()), size_and_type_(uint64_t{bytes.size()} << 8U | static_cast<uint8_t>(type)) {}
 
-  Type type() const { return type_; }
-  std::string_view bytes() const { return bytes_; }
+  Type type() const { return static_cast<Type>(static_cast<uint8_t>(size_and_type_)); }
+  std::string_view bytes() const { return {data_, size_and_type_ >> 8U}; }
 
-  bool IsNumber() const;  // int32, int64, double, decimal128
-  bool IsContainer() const { return type_ == Type::kDocument || type_ == Type::kArray; }
+  bool IsNumber() const {
+    return type() == Type::kInt32 || type() == Type::kInt64 || type() == Type::kDouble || type() == Type::kDecimal128;
+  }
+  bool IsContainer() const { return type() == Type::kDocument || type() == Type::kArray; }
 
   double AsDouble() const;                // kDouble
   int32_t AsInt32() const;                // kInt32
@@ -94,9 +98,35 @@ class ValueView {
   std::optional<int64_t> ToInt64() const;
 
  private:
-  std::string_view bytes_;
-  Type type_ = Type::kNull;
+  [[noreturn]] static void Misused(const char* promise);
+  template <typename Number>
+  Number Load(Type wanted, const char* promise) const {
+    if (type() != wanted) Misused(promise);
+    Number number{};
+    if (bytes().size() >= sizeof(number)) std::memcpy(&number, data_, sizeof(number));
+    return number;
+  }
+
+  const char* data_ = nullptr;
+  uint64_t size_and_type_ = static_cast<uint8_t>(Type::kNull);
 };
+
+inline double ValueView::AsDouble() const {
+  return Load<double>(Type::kDouble, "AsDouble of a double");
+}
+
+inline int32_t ValueView::AsInt32() const {
+  return Load<int32_t>(Type::kInt32, "AsInt32 of an int");
+}
+
+inline int64_t ValueView::AsInt64() const {
+  return type() == Type::kInt32 ? AsInt32() : Load<int64_t>(Type::kInt64, "AsInt64 of an int or long");
+}
+
+inline std::string_view ValueView::AsDocument() const {
+  if (!IsContainer()) Misused("AsDocument of an object or array");
+  return bytes();
+}
 
 // A value that owns its bytes.
 class Value {

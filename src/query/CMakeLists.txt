@@ -1,1 +1,2 @@
 terrane_library(query DEPS document)
+terrane_hot(query)

@@ -119,7 +119,7 @@ int64_t AccumulatorState::empty_bytes() const {
   return static_cast<int64_t>(sizeof(*this) + std::visit(apart, state_));
 }
 
-absl::Status AccumulatorState::Add(const Accumulator& accumulator, std::optional<ValueView> value,
+absl::Status AccumulatorState::Add(const Accumulator& accumulator, const std::optional<ValueView>& value,
                                    std::string_view document, document::Collation collation, int64_t* bytes) {
   document::WorkMeter::Check();
   switch (accumulator.op) {

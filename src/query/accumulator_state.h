@@ -39,8 +39,8 @@ class AccumulatorState {
   // `value` is what accumulator.input gives for the document, and nullopt if that is missing. Only $top and its like
   // read `document`. `bytes` counts the memory that this state holds beyond empty_bytes(). kInvalidArgument names field
   // and accumulator: the value has a wrong type.
-  absl::Status Add(const Accumulator& accumulator, std::optional<document::ValueView> value, std::string_view document,
-                   document::Collation collation, int64_t* bytes);
+  absl::Status Add(const Accumulator& accumulator, const std::optional<document::ValueView>& value,
+                   std::string_view document, document::Collation collation, int64_t* bytes);
 
   // The memory of a new state, with its own size.
   int64_t empty_bytes() const;

@@ -59,7 +59,7 @@ class DensifyStage final : public Stage {
     if (!greatest_ || Compare(*position, *greatest_) > 0) greatest_ = Value(*position);
     std::string key = PartitionKey(document);
     document::AppendKey(*position, &key);
-    return sorter_.Add(std::move(key), document);
+    return sorter_.Add(key, document);
   }
 
   absl::StatusOr<bool> Next() override {

@@ -119,8 +119,6 @@ std::vector<ValueView> ValuesAt(std::string_view bson, std::string_view path) {
 }
 
 absl::Status CheckLevels(std::string_view bson) {
-  constexpr size_t kLeastBytesOfLevel = 7;
-  if (bson.size() <= kLeastBytesOfLevel * document::kMaxNesting) return absl::OkStatus();
   if (document::expression::HasLevels(bson, document::kMaxNesting)) return absl::OkStatus();
   return InvalidArgument("a result is nested deeper than ", document::kMaxNesting, " levels");
 }

@@ -95,10 +95,10 @@ class GroupStage : public Stage {
   absl::Status Spill() {
     while (ids_.size() > 0) {
       const ValueView id = ids_.Read(&first_id_);
-      std::string key = state_->collation().EncodeKey(id);
+      const std::string key = state_->collation().EncodeKey(id);
       WritePartial(id);
       DropFirstGroup();
-      TERRANE_RETURN_IF_ERROR(spilled_.Add(std::move(key), result_));
+      TERRANE_RETURN_IF_ERROR(spilled_.Add(key, result_));
     }
     document::ReleaseIfLarge(&result_);
     return spilled_.Spill();
@@ -201,7 +201,7 @@ class GroupStage : public Stage {
     const size_t partials = document::OpenDocument(&result_);
     for (size_t i = 0; i < group_.accumulators.size(); ++i) {
       const size_t head = result_.size();
-      WriteField(std::to_string(i), {});
+      document::AppendArrayHead(0, i, &result_);
       const Type type = states_[i].AppendPartial(&result_);
       result_[head] = static_cast<char>(type);
     }

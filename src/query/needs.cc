@@ -94,6 +94,11 @@ FirstMatches FirstMatchesOf(const Pipeline& pipeline) {
   return matches;
 }
 
+bool IgnoresOrderOfFields(const Pipeline& pipeline) {
+  return std::ranges::none_of(pipeline.steps(),
+                              [](const Step& step) { return step.source() != nullptr || step.Needs({}).is_all(); });
+}
+
 std::string FieldOfFirsts(const Step& step) {
   const auto takes_first = [](const Accumulator& one) { return one.op == Accumulator::Operator::kFirst; };
   const auto* const group = step.As<Group>();

@@ -31,6 +31,9 @@ struct Needs {
 };
 Needs NeedsOf(const Pipeline& part);
 
+// Whether no stage of a whole pipeline can tell in which order a document has its fields.
+bool IgnoresOrderOfFields(const Pipeline& pipeline);
+
 // For a $group by one field that needs only the first document of each group: that field. Otherwise empty.
 std::string FieldOfFirsts(const Step& step);
 // The same for any accumulators.

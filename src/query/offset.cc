@@ -24,20 +24,21 @@ absl::StatusOr<Offset> Offset::Parse(std::string_view what, ValueView amount, st
   Builder sum;
   if (unit) {
     const Builder literal = Builder().Append("$literal", *unit);
-    sum.Append("$dateAdd", Builder().Append("startDate", "$v").Append("unit", literal).Append("amount", amount));
+    sum.Append("$dateAdd", Builder().Append("startDate", "$$v").Append("unit", literal).Append("amount", amount));
   } else {
-    sum.Append("$add", document::ArrayBuilder().Add("$v").Add(amount));
+    sum.Append("$add", document::ArrayBuilder().Add("$$v").Add(amount));
   }
   Offset offset;
-  TERRANE_ASSIGN_OR_RETURN(offset.sum_, document::Expression::Parse(Value::Document(sum.Finish())));
+  TERRANE_ASSIGN_OR_RETURN(offset.sum_, document::Expression::Parse(Value::Document(sum.Finish()), {"v"}));
   document::Evaluation evaluation(0);
   if (unit) TERRANE_RETURN_IF_ERROR(Annotate(offset.AddTo(Value::Date(0), &evaluation).status(), what));
   return offset;
 }
 
 absl::StatusOr<Value> Offset::AddTo(ValueView position, document::Evaluation* evaluation) const {
-  const std::string operand = Builder().Append("v", position).Finish();
-  evaluation->Begin(operand);
+  static const std::string no_fields = Builder().Finish();
+  evaluation->Begin(no_fields);
+  evaluation->variable(0) = position;
   TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> sum, sum_.Evaluate(evaluation));
   return Value(*sum);
 }

@@ -18,10 +18,12 @@ class RedactStage final : public Stage {
   RedactStage(const Step& step, RunState* state, Stage* next) : Stage(next), step_(step), state_(*state) {}
 
   absl::Status Add(std::string_view document) override {
+    const absl::StatusOr<const Value*> decision = Decide(document, {Type::kDocument, document});
+    if (!decision.ok()) return Annotate(decision.status(), step_.label);
+    if (*decision != &descend_) return *decision == &keep_ ? next_->Add(document) : absl::OkStatus();
     std::string rest;
-    const absl::StatusOr<bool> stays = Append(document, {Type::kDocument, document}, &rest);
-    if (!stays.ok()) return Annotate(stays.status(), step_.label);
-    return *stays ? next_->Add(rest) : absl::OkStatus();
+    TERRANE_RETURN_IF_ERROR(Annotate(Descend(document, {Type::kDocument, document}, &rest), step_.label));
+    return next_->Add(rest);
   }
 
  private:
@@ -45,7 +47,11 @@ class RedactStage final : public Stage {
   absl::StatusOr<bool> Append(std::string_view root, ValueView value, std::string* out) {
     TERRANE_ASSIGN_OR_RETURN(const Value* decision, Decide(root, value));
     if (decision == &keep_) out->append(value.bytes());
-    if (decision != &descend_) return decision == &keep_;
+    if (decision == &descend_) TERRANE_RETURN_IF_ERROR(Descend(root, value, out));
+    return decision != &prune_;
+  }
+
+  absl::Status Descend(std::string_view root, ValueView value, std::string* out) {
     const size_t start = document::OpenDocument(out);
     size_t kept = 0;
     for (const document::Field& field : document::Fields(value.AsDocument())) {
@@ -61,7 +67,7 @@ class RedactStage final : public Stage {
       }
     }
     document::CloseDocument(start, out);
-    return true;
+    return absl::OkStatus();
   }
 
   const Step& step_;

@@ -39,6 +39,7 @@ absl::Status RowLog::Append(std::string_view entry) {
 
 RowLog::Block& RowLog::BlockOf(size_t number) {
   if (number >= blocks_.back().first) return blocks_.back();
+  if (number < blocks_.front().first + blocks_.front().count) return blocks_.front();
   return *--std::ranges::upper_bound(blocks_, number, {}, &Block::first);
 }
 

@@ -18,7 +18,8 @@ class SortStage : public Stage {
         sorter_(state, step.label, step.needed) {}
 
   absl::Status Add(std::string_view document) override {
-    return sorter_.Add(collation_.KeyOf(order_, document), document);
+    collation_.SetKey(order_, document, &key_);
+    return sorter_.Add(key_, document);
   }
 
   absl::StatusOr<bool> Next() override {
@@ -35,6 +36,7 @@ class SortStage : public Stage {
   const document::SortOrder& order_;
   const document::Collation collation_;
   Sorter sorter_;
+  std::string key_;
 };
 
 }  // namespace

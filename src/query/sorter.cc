@@ -22,7 +22,7 @@ int64_t MemoryOf(const Sorter::Entry& entry) {
 
 }  // namespace
 
-absl::Status Sorter::Add(std::string key, std::string_view value) {
+absl::Status Sorter::Add(std::string_view key, std::string_view value) {
   const uint64_t place = next_place_++;
   if (needed_ && static_cast<int64_t>(entries_.size()) >= *needed_) {
     if (entries_.empty() || key >= entries_.front().key) return absl::OkStatus();
@@ -30,7 +30,7 @@ absl::Status Sorter::Add(std::string key, std::string_view value) {
     held_.Add(-MemoryOf(entries_.back()));
     entries_.pop_back();
   }
-  entries_.push_back({.key = std::move(key), .place = place, .value = std::string(value)});
+  entries_.push_back({.key = std::string(key), .place = place, .value = std::string(value)});
   held_.Add(MemoryOf(entries_.back()));
   if (needed_) std::ranges::push_heap(entries_, ComesBefore);
   if (state_->ShouldSpill(held_.bytes())) TERRANE_RETURN_IF_ERROR(Spill());

@@ -29,7 +29,7 @@ class Sorter {
   Sorter(RunState* state, std::string_view label, std::optional<int64_t> needed = std::nullopt)
       : state_(state), label_(label), needed_(needed), held_(state) {}
 
-  absl::Status Add(std::string key, std::string_view value);
+  absl::Status Add(std::string_view key, std::string_view value);
   // Writes the entries that are in memory to the file. REQUIRES: the run has temporary files.
   absl::Status Spill();
   // How many entries were added.

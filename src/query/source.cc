@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "document/projection/shared_document.h"
 #include "query/run.h"
 #include "query/stage_chain.h"
 
@@ -35,14 +36,15 @@ class QueueStage final : public Stage {
   absl::Status Add(std::string_view document) override {
     if (held_.bytes() > kMostResultsAtOnce) return TooManyResults();
     held_.Add(BytesOf(document));
-    documents_.emplace_back(document);
+    documents_.emplace_back(std::move(spare_)).assign(document);
     return documents_.size() > 1 ? state_->CheckMemory(label_) : absl::OkStatus();
   }
 
   // False: there is none.
   bool Take(std::string* document) {
     if (documents_.empty()) return false;
-    *document = std::move(documents_.front());
+    spare_ = std::exchange(*document, std::move(documents_.front()));
+    document::ReleaseIfLarge(&spare_);
     documents_.pop_front();
     held_.Add(-BytesOf(*document));
     return true;
@@ -55,6 +57,7 @@ class QueueStage final : public Stage {
   RunState* const state_;
   HeldMemory held_;
   std::deque<std::string> documents_;
+  std::string spare_;  // a buffer for the next one
 };
 
 // Pushes the documents of its input through stages.

@@ -38,12 +38,6 @@ StateOfSum StateOf(const WholeSum& whole) {
 
 }  // namespace
 
-std::optional<WholeSum> WholeSum::OfNumber(document::ValueView number) {
-  if (number.type() == Type::kInt32) return WholeSum{.sum = document::LoadLittle<int32_t>(number.bytes()), .count = 1};
-  if (number.type() != Type::kInt64) return std::nullopt;
-  return WholeSum{.sum = document::LoadLittle<int64_t>(number.bytes()), .count = 1, .is_long = true};
-}
-
 std::optional<WholeSum> WholeSum::OfState(document::ValueView state) {
   const std::string_view bytes = state.bytes();
   const WholeSum whole{.sum = document::LoadLittle<int64_t>(bytes, kLowInState),

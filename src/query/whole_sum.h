@@ -12,7 +12,11 @@ namespace terrane::query {
 
 struct WholeSum {
   // Both return nullopt for what needs a NumberSum.
-  static std::optional<WholeSum> OfNumber(document::ValueView number);
+  static std::optional<WholeSum> OfNumber(document::ValueView number) {
+    const bool is_long = number.type() == document::Type::kInt64;
+    if (!is_long && number.type() != document::Type::kInt32) return std::nullopt;
+    return WholeSum{.sum = number.AsInt64(), .count = 1, .is_long = is_long};
+  }
   static std::optional<WholeSum> OfState(document::ValueView state);
 
   // False: the sum would not fit, and nothing has changed.

@@ -101,10 +101,10 @@ absl::StatusOr<bool> WindowColumn::MoveWindow(size_t row, const Partition& parti
 }
 
 absl::Status WindowColumn::Seek(size_t row, const Offset& offset, bool above, size_t end, size_t* place) {
-  TERRANE_ASSIGN_OR_RETURN(const Value own, PositionOf(row, function_.window.of_dates));
+  TERRANE_ASSIGN_OR_RETURN(const ValueView own, PositionOf(row, function_.window.of_dates));
   TERRANE_ASSIGN_OR_RETURN(const Value bound, offset.AddTo(own, &state_.evaluation));
   for (; *place < end; ++*place) {
-    TERRANE_ASSIGN_OR_RETURN(const Value position, PositionOf(*place, function_.window.of_dates));
+    TERRANE_ASSIGN_OR_RETURN(const ValueView position, PositionOf(*place, function_.window.of_dates));
     if (Compare(position, bound) >= (above ? 1 : 0)) break;
   }
   return absl::OkStatus();
@@ -119,20 +119,20 @@ absl::StatusOr<bool> WindowColumn::FindNextInput(size_t row, const Partition& pa
   return partition.is_complete;
 }
 
-absl::StatusOr<Value> WindowColumn::PositionOf(size_t row, bool is_date) const {
-  TERRANE_ASSIGN_OR_RETURN(std::optional<Value> position, rows_.Position(row));
-  TERRANE_RETURN_IF_ERROR(
-      CheckPosition("the field of sortBy", position ? std::optional(position->view()) : std::nullopt, is_date));
-  return *std::move(position);
+absl::StatusOr<ValueView> WindowColumn::PositionOf(size_t row, bool is_date) const {
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> position, rows_.Position(row));
+  TERRANE_RETURN_IF_ERROR(CheckPosition("the field of sortBy", position, is_date));
+  return *position;
 }
 
 absl::StatusOr<WindowColumn::Point> WindowColumn::PointOf(size_t row, bool is_date) const {
-  TERRANE_ASSIGN_OR_RETURN(const Value position, PositionOf(row, is_date));
+  TERRANE_ASSIGN_OR_RETURN(const ValueView position, PositionOf(row, is_date));
+  const double x = CoordinateOf(position);
   TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> cell, rows_.Input(row, column_));
   const ValueView input = cell ? cell->view() : ValueView();
   if (!input.IsNumber() && (input.type() != Type::kDate || function_.kind != ColumnKind::kDerivative))
     return InvalidArgument(function_.name, " needs numbers, not a value of type ", TypeName(input.type()));
-  return Point{.x = CoordinateOf(position), .y = CoordinateOf(input)};
+  return Point{.x = x, .y = CoordinateOf(input)};
 }
 
 WindowRows::Cell WindowColumn::GivenInput(size_t row) const {
@@ -154,8 +154,8 @@ absl::StatusOr<SlidingAccumulator::Input> WindowColumn::Feed(size_t row) const {
   }
   TERRANE_ASSIGN_OR_RETURN(input.value, rows_.Input(row, column_));
   if (function_.accumulator.order) {
-    TERRANE_ASSIGN_OR_RETURN(std::optional<Value> ranked, rows_.Ranked(row, column_));
-    input.document = *std::move(ranked);
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> ranked, rows_.Ranked(row, column_));
+    input.document = Value(ranked.value_or(ValueView()));
   }
   return input;
 }
@@ -198,7 +198,8 @@ absl::StatusOr<Value> WindowColumn::LastInput(size_t row) {
 }
 
 absl::StatusOr<Value> WindowColumn::Interpolate(size_t row, const Partition& partition) {
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<Value> position, rows_.Position(row));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> cell, rows_.Position(row));
+  const std::optional<Value> position(cell);
   if (!position || (!position->view().IsNumber() && position->type() != Type::kDate))
     return InvalidArgument("$linearFill needs numbers or dates in the field of sortBy");
   TERRANE_ASSIGN_OR_RETURN(const bool is_tied, rows_.IsTied(row));

@@ -40,7 +40,8 @@ class WindowColumn {
   // `end`.
   absl::Status Seek(size_t row, const Offset& offset, bool above, size_t end, size_t* place);
   absl::StatusOr<bool> FindNextInput(size_t row, const Partition& partition);
-  absl::StatusOr<document::Value> PositionOf(size_t row, bool is_date) const;
+  // Valid until the rows are read again.
+  absl::StatusOr<document::ValueView> PositionOf(size_t row, bool is_date) const;
   // Position and input of a row as numbers.
   struct Point {
     double x = 0;

@@ -12,13 +12,16 @@ using document::Value;
 using document::ValueView;
 
 WindowRows::WindowRows(std::span<const WindowFunction> functions, const document::SortOrder& order, RunState* state)
-    : functions_(functions), order_(order), state_(*state), width_(2), cells_(state) {
+    : functions_(functions), order_(order), state_(*state), cells_(state) {
   using enum WindowFunction::Kind;
   for (const WindowFunction& function : functions) {
     const WindowFunction::Kind kind = function.kind;
     has_positions_ =
         has_positions_ || function.window.is_range || kind == kDerivative || kind == kIntegral || kind == kLinearFill;
     has_ties_ = has_ties_ || kind == kRank || kind == kDenseRank || kind == kLinearFill;
+  }
+  width_ = has_ties_ ? 2 : 1;
+  for (const WindowFunction& function : functions) {
     places_.push_back(width_);
     width_ += function.accumulator.order ? 2 : 1;
   }
@@ -28,9 +31,11 @@ absl::Status WindowRows::Append(std::string_view document) {
   row_bytes_ = 0;
   TERRANE_RETURN_IF_ERROR(
       Write(has_positions_ ? document::FindField(document, order_.parts().front().path) : std::nullopt));
-  std::string key = has_ties_ ? state_.collation().KeyOf(order_, document) : "";
-  TERRANE_RETURN_IF_ERROR(Write(Value::Bool(key == last_key_)));
-  last_key_ = std::move(key);
+  if (has_ties_) {
+    std::string key = state_.collation().KeyOf(order_, document);
+    TERRANE_RETURN_IF_ERROR(Write(Value::Bool(key == last_key_)));
+    last_key_ = std::move(key);
+  }
   for (const WindowFunction& function : functions_) {
     if (const absl::Status status = AppendInput(function, document); !status.ok())
       return Annotate(status, StrCat("field '", function.path, "'"));
@@ -67,13 +72,20 @@ absl::Status WindowRows::Write(std::optional<ValueView> value) {
   return cells_.Append(cell_);
 }
 
-WindowRows::Cell WindowRows::Read(size_t number) {
+WindowRows::CellView WindowRows::View(size_t number) {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view cell, cells_.Get(number));
-  if (cell.empty()) return std::optional<Value>();
-  return std::optional(Value(ValueView(static_cast<document::Type>(cell.front()), cell.substr(1))));
+  if (cell.empty()) return std::nullopt;
+  return ValueView(static_cast<document::Type>(cell.front()), cell.substr(1));
+}
+
+WindowRows::Cell WindowRows::Read(size_t number) {
+  const CellView cell = View(number);
+  if (!cell.ok()) return cell.status();
+  return Cell(absl::in_place, *cell);
 }
 
 absl::StatusOr<bool> WindowRows::IsTied(size_t row) {
+  if (!has_ties_) return false;
   TERRANE_ASSIGN_OR_RETURN(const std::string_view cell, cells_.Get(row * width_ + 1));
   return ValueView(document::Type::kBool, cell.substr(1)).AsBool();
 }

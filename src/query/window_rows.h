@@ -21,7 +21,8 @@ namespace terrane::query {
 
 class WindowRows {
  public:
-  using Cell = absl::StatusOr<std::optional<document::Value>>;  // nullopt: missing
+  using CellView = absl::StatusOr<std::optional<document::ValueView>>;  // valid until the next call
+  using Cell = absl::StatusOr<std::optional<document::Value>>;          // nullopt: missing
 
   // All arguments must outlive this object. A column is a place in `functions`.
   WindowRows(std::span<const WindowFunction> functions, const document::SortOrder& order, RunState* state);
@@ -32,15 +33,16 @@ class WindowRows {
 
   // These two are only there for functions that need them: the value of the first field of sortBy, and whether sortBy
   // cannot tell the row from the one before it.
-  Cell Position(size_t row) { return Read(row * width_); }
+  CellView Position(size_t row) { return View(row * width_); }
   absl::StatusOr<bool> IsTied(size_t row);
   Cell Input(size_t row, size_t column) { return Read(row * width_ + places_[column]); }
   // For $top and its like: an object with the fields of their own sortBy.
-  Cell Ranked(size_t row, size_t column) { return Read(row * width_ + places_[column] + 1); }
+  CellView Ranked(size_t row, size_t column) { return View(row * width_ + places_[column] + 1); }
 
  private:
   absl::Status AppendInput(const WindowFunction& function, std::string_view document);
   absl::Status Write(std::optional<document::ValueView> value);
+  CellView View(size_t number);
   Cell Read(size_t number);
 
   const std::span<const WindowFunction> functions_;

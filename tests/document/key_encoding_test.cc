@@ -10,6 +10,7 @@
 #include <random>
 
 #include "document/builder.h"
+#include "document/decimal_arithmetic.h"
 #include "documents.h"
 
 namespace terrane::document {
@@ -440,6 +441,22 @@ TEST(KeyEncodingTest, DecodedNumbersTakeTheSmallestType) {
   EXPECT_EQ(decoded(Decimal("1E-6176")), R"({"$numberDecimal": "1E-6176"})");
   EXPECT_EQ(decoded(Decimal("NaN")), R"({"$numberDouble": "NaN"})");
   EXPECT_EQ(decoded(Decimal("-Infinity")), R"({"$numberDouble": "-Infinity"})");
+}
+
+TEST(KeyEncodingTest, LargeLongsHaveTheKeysOfTheirDecimals) {
+  std::mt19937_64 random(Seed());
+  std::vector<int64_t> numbers = {INT64_MIN, INT64_MIN + 1, INT64_MAX};
+  for (const int64_t border : {int64_t{1} << 53, int64_t{1} << 62, 10'000'000'000'000'000, 1'000'000'000'000'000'000})
+    numbers.insert(numbers.end(), {border - 1, border, border + 1, -border - 1});
+  for (int i = 0; i < 5000; ++i) numbers.push_back(static_cast<int64_t>(random()) >> i % 12);
+  for (const int64_t number : numbers) {
+    const Decimal128 decimal = DecimalFromString(std::to_string(number)).value();
+    ASSERT_TRUE(ToDecimal(Value::Int64(number)) == decimal) << number;
+    const std::string key = EncodeKey(Value::Int64(number));
+    ASSERT_EQ(key, EncodeKey(Value::Decimal(decimal))) << number;
+    std::string_view rest = key;
+    ASSERT_EQ(DecodeKey(&rest).value().view().AsInt64(), number);
+  }
 }
 
 TEST(KeyEncodingTest, ToInt64IsExact) {

@@ -1,6 +1,7 @@
 // Which fields stages hold, copy and ask of the shards. That this changes no result is what split_test.cc checks.
 #include <gtest/gtest.h>
 
+#include "common/random.h"
 #include "document/builder.h"
 #include "document/projection/shared_document.h"
 #include "flows.h"
@@ -30,6 +31,33 @@ TEST(SharingTest, JoinCopiesTheLargestFieldOnlyWhenTheRestHasDoubled) {
     ASSERT_TRUE(shared.Join(WithField(small, "list", value)) == WithField(whole, "list", value)) << size;
   }
   EXPECT_LT(shared.copied_bytes(), 1000 * 1000U);
+}
+
+TEST(SharingTest, SplitDoesNotMistakeADocumentForTheOneBefore) {
+  using document::Value;
+  // Pairs of names that differ only in their last letter, around each word of a remembered head.
+  std::vector<std::string> names;
+  document::FieldSet worked;
+  for (const size_t size : {0U, 5U, 6U, 7U, 13U, 14U, 15U, 21U, 22U, 23U, 40U}) {
+    worked.AddPath(names.emplace_back(std::string(size, 'n') + "a"));
+    names.push_back(std::string(size, 'n') + "b");
+  }
+  const std::vector<Value> values = {Value(), Value::Int32(7), Value::Double(7), Value::String("text"),
+                                     Value::String("")};
+  document::SharedDocument shared(worked, document::FieldSet());
+  Random random(1);
+  for (int round = 0; round < 2000; ++round) {
+    const size_t swapped = random.Below(names.size() - 1);
+    std::swap(names[swapped], names[swapped + 1]);
+    Builder whole, wanted;
+    for (size_t i = 0; i < names.size(); ++i) {
+      const Value& value = values[(random.OneIn(10) ? random.Next() : i) % values.size()];
+      if (random.OneIn(50)) continue;
+      whole.Append(names[i], value);
+      if (worked.Has(names[i])) wanted.Append(names[i], value);
+    }
+    ASSERT_TRUE(shared.Split(whole.Finish()) == wanted.Finish()) << round;
+  }
 }
 
 TEST(SharingTest, StagesDoNotCopyALargeFieldForEachElement) {

@@ -12,7 +12,10 @@ namespace {
 
 std::vector<ValueView> ElementsOf(ValueView array) {
   std::vector<ValueView> elements;
-  for (const Field& element : Fields(array.AsDocument())) elements.push_back(element.value);
+  constexpr size_t kBytesOfANumber = 12, kMostReserved = 1024;
+  elements.reserve(std::min(array.bytes().size() / kBytesOfANumber, kMostReserved));
+  for (const Field& element : Fields(array.AsDocument()))
+    elements.emplace_back(element.value.type(), element.value.bytes());
   return elements;
 }
 
@@ -78,12 +81,15 @@ Result Extremes(const Call& call, bool greatest) {
   TERRANE_ASSIGN_OR_RETURN(const int64_t wanted, ReadSome(call));
   std::vector<ValueView> elements = ElementsOf(*call[1]);
   std::erase_if(elements, [](ValueView element) { return IsNullish(element); });
-  const int64_t n = std::min<int64_t>(wanted, std::ssize(elements));
-  std::ranges::partial_sort(elements, elements.begin() + n, [&call, greatest](ValueView a, ValueView b) {
-    const int order = call.Compare(a, b);
-    return greatest ? order > 0 : order < 0;
-  });
-  return WriteArray(call, std::span(elements).first(static_cast<size_t>(n)));
+  const auto end = elements.begin() + std::min<int64_t>(wanted, std::ssize(elements));
+  const auto comes_before = [&call, greatest](ValueView a, ValueView b) {
+    const std::optional<int> of_numbers = OrderOfPlainNumbers(a, b);
+    const int order = of_numbers ? *of_numbers : call.evaluation()->Compare(a, b);
+    return order == 0 ? a.bytes().data() < b.bytes().data() : (order > 0) == greatest;
+  };
+  std::ranges::nth_element(elements, end, comes_before);
+  std::sort(elements.begin(), end, comes_before);
+  return WriteArray(call, {elements.begin(), end});
 }
 
 // A part of the order of $sortArray.

@@ -22,6 +22,7 @@ Operand FreeAllBut(const ExpressionMemory::Mark& mark, const Operand& value, Eva
 
 bool HasLevels(std::string_view container, int most) {
   if (most == 0) return false;
+  if (container.size() < 5 + 7 * static_cast<size_t>(most)) return true;
   for (const Field& field : Fields(container)) {
     const ValueView value = field.value;
     if (value.IsContainer() && !HasLevels(value.AsDocument(), most - 1)) return false;

@@ -26,7 +26,7 @@ constexpr size_t kLeastBytesToRemember = 256;
 std::optional<ValueView> ValueIfNamed(std::string_view object, size_t start, std::string_view name) {
   const std::string_view field = object.substr(start);
   const size_t name_end = EndOfName(field);
-  if (field.substr(1, name_end - 1) != name) return std::nullopt;
+  if (!SameName(field.substr(1, name_end - 1), name)) return std::nullopt;
   const auto type = static_cast<Type>(static_cast<uint8_t>(field[0]));
   const std::string_view after = field.substr(name_end + 1);
   return ValueView(type, after.substr(0, SizeOfValue(type, after)));

@@ -33,14 +33,15 @@ inline double NearestDoubleOf(ValueView value) {
 }
 
 // nullopt: only Compare knows. Neither value is NaN if there is an answer.
-inline std::optional<int> OrderOfPlainNumbers(ValueView a, ValueView b) {
+[[gnu::always_inline]] inline std::optional<int> OrderOfPlainNumbers(ValueView a, ValueView b) {
   if (const std::optional<int64_t> left = AsInteger(a), right = AsInteger(b); left && right)
     return static_cast<int>(*left > *right) - static_cast<int>(*left < *right);
   // Rounding keeps the order, but can make different numbers equal.
   const double left = NearestDoubleOf(a), right = NearestDoubleOf(b);
   if (left < right) return -1;
   if (left > right) return 1;
-  return left == right && std::fabs(left) < 0x1p53 ? std::optional(0) : std::nullopt;
+  if (left == right && std::fabs(left) < 0x1p53) return 0;
+  return std::nullopt;
 }
 
 inline int CompareQuickly(ValueView a, ValueView b) {

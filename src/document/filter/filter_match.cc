@@ -47,10 +47,6 @@ bool Holds(Kind kind, ValueView value, ValueView operand) {
   return Includes(kind, Compare(value, operand));
 }
 
-bool Less(ValueView a, ValueView b) {
-  return CompareQuickly(a, b) < 0;
-}
-
 bool HasType(const FilterNode& node, ValueView value) {
   if (node.any_number && value.IsNumber()) return true;
   return std::find(node.types.begin(), node.types.end(), value.type()) != node.types.end();
@@ -107,11 +103,12 @@ bool HoldsForMissing(Kind kind, ValueView operand) {
 }
 
 bool IsListed(const FilterNode& node, ValueView value) {
-  return std::binary_search(node.values.begin(), node.values.end(), value, Less);
+  return std::binary_search(node.values.begin(), node.values.end(), value,
+                            [](ValueView a, ValueView b) { return CompareQuickly(a, b) < 0; });
 }
 
 // Whether the condition holds for this value. nullopt means a missing field.
-bool ConditionHolds(const FilterNode& node, std::optional<ValueView> value) {
+bool ConditionHolds(const FilterNode& node, const std::optional<ValueView>& value) {
   switch (node.kind) {
     case Kind::kExists:
       return value.has_value() == (node.number != 0);
@@ -166,8 +163,11 @@ bool LooksIntoArrays(Kind kind) {
 bool AtLeaf(const FilterNode& node, ValueView value) {
   if (ConditionHolds(node, value)) return true;
   if (value.type() != Type::kArray || !LooksIntoArrays(node.kind)) return false;
+  const ValueView operand =
+      node.kind >= Kind::kEqual && node.kind <= Kind::kLessOrEqual ? node.values[0].view() : ValueView();
   for (const Field& element : Fields(value.AsDocument())) {
-    if (ConditionHolds(node, element.value)) return true;
+    const std::optional<int> order = OrderOfPlainNumbers(element.value, operand);
+    if (order ? Includes(node.kind, *order) : ConditionHolds(node, element.value)) return true;
   }
   return false;
 }
@@ -200,7 +200,7 @@ bool InArray(const FilterNode& node, std::string_view array, std::string_view pa
 }
 
 // `value` is the field that the path names first.
-bool InField(const FilterNode& node, std::optional<ValueView> value, std::string_view path, size_t dot) {
+bool InField(const FilterNode& node, const std::optional<ValueView>& value, std::string_view path, size_t dot) {
   if (!value) return ConditionHolds(node, std::nullopt);
   if (dot == path.npos) return AtLeaf(node, *value);
   std::string_view rest = path.substr(dot + 1);

@@ -63,6 +63,12 @@ bool AppendStoredValue(std::string_view name, std::string_view stored, ValueType
     if (FitsLong(*number)) return AppendWholeNumber(name, static_cast<int64_t>(*number), had, bson);
     return is_usual && AppendNumberAs(Type::kDouble, name, *number, bson);
   }
+  if (const std::optional<std::string_view> text = TextOfKey(stored); text && is_usual) {
+    AppendElementHead(static_cast<uint8_t>(Type::kString), name, bson);
+    AppendLittle(static_cast<uint32_t>(text->size() + 1), bson);
+    bson->append(*text).push_back('\0');
+    return true;
+  }
   const absl::StatusOr<Value> value = DecodeKey(&stored);
   if (!value.ok()) return false;
   const Type type = value->type();

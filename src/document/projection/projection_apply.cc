@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
+#include "document/element_scan.h"
 #include "document/expression/expression_node.h"
 #include "document/filter/filter_node.h"
 #include "document/limits.h"
@@ -20,33 +21,63 @@ void AppendHead(ValueView value, std::string_view name, std::string* out) {
   AppendElementHead(static_cast<uint8_t>(value.type()), name, out);
 }
 
+void AppendHead(ValueView value, size_t number, std::string* out) {
+  AppendArrayHead(static_cast<uint8_t>(value.type()), number, out);
+}
+
+// A projection often names the fields in the order of the documents. `last` is the child that was found before, or null.
+const ProjectionNode* ChildAfter(const ProjectionNode& node, const ProjectionNode* last, std::string_view name) {
+  const size_t next = last == nullptr ? 0 : static_cast<size_t>(last - node.children.data()) + 1;
+  return next < node.children.size() && SameName(node.children[next].name, name) ? &node.children[next]
+                                                                                 : node.Child(name);
+}
+
 // Keeps or leaves out fields. Cuts arrays for $slice and "a.$".
 class Selection {
  public:
   Selection(bool keep, std::optional<size_t> matched_index) : keep_(keep), matched_index_(matched_index) {}
 
-  absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out) {
+  // As in MongoDB, the search ends when it has found each field to keep, even if the document repeats one later.
+  absl::Status Root(const ProjectionNode& root, std::string_view bson, std::string* out) {
+    if (!keep_ || root.children.size() > kMostAwaited) return Document(root, bson, out);
+    uint64_t awaited = 0;
+    for (size_t i = 0; i < root.children.size(); ++i)
+      awaited |= root.children[i].kind != NodeKind::kExpression ? uint64_t{1} << i : 0;
+    return Document(root, bson, out, awaited);
+  }
+
+ private:
+  static constexpr size_t kMostAwaited = 63;
+
+  // Bit i of `awaited` stands for child i. With the highest bit, it reads all fields.
+  absl::Status Document(const ProjectionNode& node, std::string_view bson, std::string* out,
+                        uint64_t awaited = UINT64_MAX) {
     const size_t start = OpenDocument(out);
+    std::string_view kept;  // neighbors are copied together
+    const ProjectionNode* last = nullptr;
     for (const Field& field : Fields(bson)) {
-      const ProjectionNode* child = node.Child(field.name);
-      if (child == nullptr) {
-        if (!keep_) out->append(field.element);
-      } else {
-        TERRANE_RETURN_IF_ERROR(Chosen(*child, field, out));
+      if (awaited == 0) break;
+      const ProjectionNode* const child = ChildAfter(node, last, field.name);
+      if (child != nullptr) {
+        last = child;
+        awaited &= ~(uint64_t{1} << static_cast<size_t>(child - node.children.data()) % kMostAwaited);
       }
+      if (keep_ ? child != nullptr && child->kind == NodeKind::kWhole : child == nullptr) {
+        kept = {field.element.data() - kept.size(), kept.size() + field.element.size()};
+        continue;
+      }
+      if (!kept.empty()) out->append(std::exchange(kept, {}));
+      if (child != nullptr) TERRANE_RETURN_IF_ERROR(Chosen(*child, field, out));
     }
+    out->append(kept);
     CloseDocument(start, out);
     return absl::OkStatus();
   }
 
- private:
   // A field that the tree names.
   absl::Status Chosen(const ProjectionNode& node, const Field& field, std::string* out) {
     const bool is_array = field.value.type() == Type::kArray;
     switch (node.kind) {
-      case NodeKind::kWhole:
-        if (keep_) out->append(field.element);
-        return absl::OkStatus();
       case NodeKind::kSlice:
         if (!is_array) {
           out->append(field.element);
@@ -61,9 +92,10 @@ class Selection {
           return absl::OkStatus();
         }
         break;
+      case NodeKind::kWhole:
       case NodeKind::kFirstElement:
       case NodeKind::kExpression:
-        return absl::OkStatus();  // added later
+        return absl::OkStatus();  // left out, or added later
       case NodeKind::kInner:
         if (field.value.IsContainer()) break;
         return Scalar(node, field, field.name, out);
@@ -96,17 +128,16 @@ class Selection {
     for (const Field& element : Fields(bson)) {
       if (cut && place++ != *matched_index_) continue;
       const size_t before = out->size();
-      const std::string name = std::to_string(index);
       if (node.kind == NodeKind::kMatchedElement) {
-        AppendHead(element.value, name, out);
+        AppendHead(element.value, index, out);
         out->append(element.value.bytes());
       } else if (element.value.IsContainer()) {
-        AppendHead(element.value, name, out);
+        AppendHead(element.value, index, out);
         const std::string_view inside = element.value.AsDocument();
         TERRANE_RETURN_IF_ERROR(element.value.type() == Type::kArray ? Array(node, inside, out)
                                                                      : Document(node, inside, out));
       } else {
-        TERRANE_RETURN_IF_ERROR(Scalar(node, element, name, out));
+        TERRANE_RETURN_IF_ERROR(Scalar(node, element, std::to_string(index), out));
       }
       if (out->size() > before) ++index;
     }
@@ -124,7 +155,7 @@ class Selection {
     const size_t start = OpenDocument(out);
     for (int64_t i = 0; i < count; ++i) {
       const ValueView element = elements[static_cast<size_t>(begin + i)];
-      AppendHead(element, std::to_string(i), out);
+      AppendHead(element, static_cast<size_t>(i), out);
       out->append(element.bytes());
     }
     CloseDocument(start, out);
@@ -234,8 +265,8 @@ absl::Status ApplyProjectionTree(const ProjectionTree& tree, std::string_view do
   std::string selected;
   if (tree.mode != Mode::kAdd) {
     Selection selection(tree.mode == Mode::kKeep, options.matched_index);
-    if (!tree.root.adds) return selection.Document(tree.root, doc, out);
-    TERRANE_RETURN_IF_ERROR(selection.Document(tree.root, doc, &selected));
+    if (!tree.root.adds) return selection.Root(tree.root, doc, out);
+    TERRANE_RETURN_IF_ERROR(selection.Root(tree.root, doc, &selected));
     doc = selected;
   }
   out->reserve(doc.size() + kUsualAddition);

@@ -1,5 +1,6 @@
 #include "document/projection/shared_document.h"
 
+#include <algorithm>
 #include <bitset>
 #include <cstdint>
 #include <cstring>
@@ -17,6 +18,7 @@ namespace {
 constexpr size_t kLeastSplitBytes = 128;
 constexpr size_t kLeastSharedBytes = 256;
 constexpr size_t kBytesAroundElements = sizeof(uint32_t) + 1;
+constexpr size_t kMostKnownHeads = 512;
 // An int with the name ".", which no path has. The number of a series follows.
 constexpr std::string_view kHeadOfStandIn("\x10.\0", 3);
 
@@ -32,6 +34,32 @@ void SharedDocument::AddElement(std::string_view element, bool is_aside) {
   last = {last.data(), last.size() + element.size()};
 }
 
+inline bool SharedDocument::Head::Begins(std::string_view elements) const {
+  if (elements.size() < sizeof(words)) return false;
+  const auto differs = [&](size_t i) {
+    return (LoadLittle<uint64_t>(elements, i * sizeof(uint64_t)) & mask[i]) ^ words[i];
+  };
+  return (differs(0) | differs(1) | differs(2)) == 0;
+}
+
+SharedDocument::Head SharedDocument::ReadHead(std::string_view elements) const {
+  Head head{.size = static_cast<uint32_t>(EndOfName(elements) + 1)};
+  const ValueShape shape = kValueShapes[static_cast<uint8_t>(elements.front())];
+  if (shape.is_known && !shape.has_length) head.element_size = head.size + shape.fixed;
+  const std::string_view name(elements.data() + 1, head.size - 2);
+  if (const std::optional<size_t> place = worked_.PlaceOf(name)) {
+    head.use = static_cast<int16_t>(*place);
+  } else if (needs_others_ && later_.Has(name)) {
+    head.use = Head::kAside;
+  }
+  if (head.size > sizeof(head.words) || elements.size() < sizeof(head.words)) return head;
+  for (size_t i = 0, at = 0; at < head.size; ++i, at += sizeof(uint64_t)) {
+    head.mask[i] = UINT64_MAX >> 8 * (sizeof(uint64_t) - std::min(sizeof(uint64_t), head.size - at));
+    head.words[i] = LoadLittle<uint64_t>(elements, at) & head.mask[i];
+  }
+  return head;
+}
+
 void SharedDocument::FindSeries(std::string_view document) {
   std::string_view rest = document.substr(sizeof(uint32_t), document.size() - kBytesAroundElements);
   if (const std::string_view meta = MetaOf(document); !meta.empty()) {
@@ -40,22 +68,25 @@ void SharedDocument::FindSeries(std::string_view document) {
   }
   // If only the worked fields are needed, the search ends with the last of them.
   std::bitset<FieldSet::kMostNames> seen;
-  for (size_t missing = worked_.names().size(); missing > 0 || needs_others_;) {
-    const size_t name_end = EndOfName(rest);
-    if (name_end >= rest.size()) return;
-    const std::string_view after(rest.data() + name_end + 1, rest.size() - name_end - 1);
-    const size_t size = SizeOfValue(static_cast<Type>(static_cast<uint8_t>(rest.front())), after);
-    if (size > after.size()) return;
-    const std::string_view name(rest.data() + 1, name_end - 1);
-    const std::string_view element(rest.data(), name_end + 1 + size);
-    rest.remove_prefix(element.size());
-    if (const std::optional<size_t> place = worked_.PlaceOf(name)) {
-      if (!seen[*place]) --missing;
-      seen[*place] = true;
-      AddElement(element, false);
-    } else if (needs_others_ && later_.Has(name)) {
-      AddElement(element, true);
+  for (size_t missing = worked_.names().size(), number = 0; !rest.empty() && (missing > 0 || needs_others_);) {
+    if (number == heads_.size()) heads_.emplace_back();
+    Head& head = heads_[number];
+    if (number + 1 < kMostKnownHeads) ++number;
+    if (!head.Begins(rest)) head = ReadHead(rest);
+    size_t size = head.element_size;
+    if (size == 0 && head.size <= rest.size()) {
+      const std::string_view after(rest.data() + head.size, rest.size() - head.size);
+      size =
+          head.size + std::min(rest.size(), SizeOfValue(static_cast<Type>(static_cast<uint8_t>(rest.front())), after));
     }
+    if (size == 0 || size > rest.size()) return;
+    const std::string_view element(rest.data(), size);
+    rest.remove_prefix(size);
+    if (head.use == Head::kDropped) continue;
+    AddElement(element, head.use == Head::kAside);
+    if (head.use == Head::kAside || seen[static_cast<size_t>(head.use)]) continue;
+    seen[static_cast<size_t>(head.use)] = true;
+    --missing;
   }
 }
 

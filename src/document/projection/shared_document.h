@@ -10,7 +10,9 @@
 // Pure; not thread-safe.
 #pragma once
 
+#include <array>
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -52,6 +54,20 @@ class SharedDocument {
     size_t place = kNowhere;  // where joined_ has them
   };
 
+  // The type and name of an element, with what follows from them.
+  struct Head {
+    static constexpr int16_t kDropped = -1, kAside = -2;
+    bool Begins(std::string_view elements) const;
+
+    // Its bytes, and which bits of the words those are. The default begins nothing.
+    std::array<uint64_t, 3> words{1};
+    std::array<uint64_t, 3> mask{};
+    uint32_t size = 0;
+    uint32_t element_size = 0;  // 0: it depends on the value
+    int16_t use = kDropped;     // or the place among the worked fields
+  };
+
+  Head ReadHead(std::string_view elements) const;
   void FindSeries(std::string_view document);
   void AddElement(std::string_view element, bool is_aside);
   // Null: the element stands for itself.
@@ -62,6 +78,8 @@ class SharedDocument {
   const FieldSet worked_;
   const FieldSet later_;
   const bool needs_others_;  // than the worked fields
+  // Of the last document. Most documents have the same fields in the same order, and checking a head is faster than reading it.
+  std::vector<Head> heads_;
   std::vector<Series> series_;
   size_t aside_bytes_ = 0;  // 0: Join has nothing to do
   size_t largest_ = 0;      // of the series that are aside

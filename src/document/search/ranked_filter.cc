@@ -104,10 +104,16 @@ std::string WithMeta(const Filter& filter, std::string_view document) {
 }
 
 std::string SortKeyOf(const Filter& filter, const SortOrder& order, std::string_view document) {
+  std::string key;
+  SetSortKey(filter, order, document, &key);
+  return key;
+}
+
+void SetSortKey(const Filter& filter, const SortOrder& order, std::string_view document, std::string* key) {
   const auto reads_meta = [](const SortOrder::Part& part) { return part.path.starts_with(kMetaField); };
   if (RankingOf(filter) == nullptr || std::ranges::none_of(order.parts(), reads_meta))
-    return CollationOf(filter).KeyOf(order, document);
-  return CollationOf(filter).KeyOf(order, WithMeta(filter, document));
+    return CollationOf(filter).SetKey(order, document, key);
+  CollationOf(filter).SetKey(order, WithMeta(filter, document), key);
 }
 
 std::string NearestFirst() {

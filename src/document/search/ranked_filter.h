@@ -33,6 +33,7 @@ absl::Status CheckMetaUse(MetaUse use, const Filter& filter);
 std::string WithMeta(const Filter& filter, std::string_view document);
 // Like Collation::KeyOf, for such a match.
 std::string SortKeyOf(const Filter& filter, const SortOrder& order, std::string_view document);
+void SetSortKey(const Filter& filter, const SortOrder& order, std::string_view document, std::string* key);
 // The BSON of the order that $near implies.
 std::string NearestFirst();
 

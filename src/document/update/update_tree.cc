@@ -42,8 +42,8 @@ void WriteNode(const UpdateTree::Node& node, std::string* out) {
   for (size_t i = 0; i < node.children.size(); ++i) {
     const UpdateTree::Node& child = node.children[i];
     if (child.is_removed) continue;
-    std::string index = UpdateTree::IsArray(node) ? std::to_string(i) : "";
-    AppendElementHead(static_cast<uint8_t>(child.value.type()), UpdateTree::IsArray(node) ? index : child.name, out);
+    const auto type = static_cast<uint8_t>(child.value.type());
+    UpdateTree::IsArray(node) ? AppendArrayHead(type, i, out) : AppendElementHead(type, child.name, out);
     WriteNode(child, out);
   }
   CloseDocument(start, out);
