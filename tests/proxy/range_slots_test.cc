@@ -80,7 +80,7 @@ TEST(RangeSlotsTest, GivesEachDocumentOnceAndSaysWhereToContinue) {
     std::vector<RangeBatch> running;
     std::string given;
     for (bool is_last = false; !is_last;) {
-      if (const std::optional<RangePage> page = slots.Take()) {
+      if (const std::optional<WalkPage> page = slots.Take()) {
         for (const std::string_view letter : page->documents) given += letter;
         is_last = page->is_last;
         std::string rest;

@@ -79,8 +79,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     }
     evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms), pipeline_.collation());
     if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
-    reads_.emplace(&context_, writer_ != nullptr,
-                   projection_.keeps_everything() && query::IsLight(pipeline_) && !reads_view());
+    reads_.emplace(&context_, pipeline_, projection_.keeps_everything() && query::IsLight(pipeline_) && !reads_view());
     const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
                                       .check = [this] { return MayContinue(); },
                                       .spill = request.allow_disk_use() ? environment().spill : nullptr};
@@ -158,10 +157,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   absl::Status Produce() {
     reads_->BeginTurn();
     query::Pulled pulled = query::Pulled::kDocument;
+    std::string result;
     while (pulled == query::Pulled::kDocument && bytes_ < kAnswerBytes) {
-      std::string result;
       TERRANE_ASSIGN_OR_RETURN(pulled, flow_->Pull(&result));
-      if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(std::move(result)));
+      if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(result));
     }
     TERRANE_RETURN_IF_ERROR(MayContinue());
     if (pulled == query::Pulled::kEnd) flow_.reset();
@@ -190,7 +189,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
         "try again later, set a limit, or create an index for the sort order");
   }
 
-  absl::Status Add(std::string result) {
+  // Mostly leaves the buffer for the next result.
+  absl::Status Add(std::string& result) {
     if (writer_ == nullptr && !projection_.keeps_everything()) {
       absl::StatusOr<std::string> projected = projection_.Apply(result, matched_, &*evaluation_);
       if (!projected.ok()) return rpc::WithReason(projected.status(), v1::ErrorDetail::BAD_FILTER);
@@ -199,9 +199,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     document::DropMeta(&result);
     bytes_ += static_cast<int64_t>(result.size());
     if (writer_ != nullptr) {
-      unwritten_.push_back(std::move(result));
+      unwritten_.push_back(std::exchange(result, ""));
     } else {
-      answer_.documents.Add(InFormat(format_, std::move(result)));
+      result = InFormat(format_, std::move(result));
+      answer_.documents.Add(result);
     }
     return absl::OkStatus();
   }

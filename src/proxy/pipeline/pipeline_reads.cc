@@ -10,8 +10,8 @@
 #include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
-#include "proxy/read/sorted_walk.h"
-#include "proxy/route/range_walk.h"
+#include "proxy/read/sorted_order.h"
+#include "proxy/route/key_order.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/transaction/transaction.h"
@@ -35,9 +35,7 @@ struct PipelineReads::Reading {
   std::string collection;
   query::Pipeline part;
   std::optional<query::SortedRead> sorted;  // set: instead of `part`
-  // At most one of these two is set, once the walk has begun.
-  std::shared_ptr<RangeWalk> range_walk;
-  std::shared_ptr<SortedWalk> sorted_walk;
+  std::shared_ptr<Walk> walk;               // null: it has not begun
   bool awaits_page = false;
   PackedStrings page;
   size_t next = 0;                  // in the page
@@ -53,7 +51,7 @@ class PipelineReads::Reader final : public query::Source {
       : reads_(*reads), reading_(std::make_shared<Reading>(std::move(reading))) {}
   ~Reader() override {
     reading_->is_abandoned = true;
-    if (reading_->range_walk != nullptr && !reading_->awaits_page) reading_->range_walk->Stop();
+    if (reading_->walk != nullptr && !reading_->awaits_page) reading_->walk->Stop();
   }
 
   absl::StatusOr<query::Pulled> Pull(std::string* document) override {
@@ -75,8 +73,11 @@ class PipelineReads::Reader final : public query::Source {
   const std::shared_ptr<Reading> reading_;
 };
 
-PipelineReads::PipelineReads(const PipelineContext* context, bool writes, bool is_light)
-    : context_(*context), writes_(writes), quick_bytes_(is_light ? kQuickInputBytes : 0) {
+PipelineReads::PipelineReads(const PipelineContext* context, const query::Pipeline& whole, bool is_light)
+    : context_(*context),
+      writes_(whole.output() != nullptr),
+      ignores_order_of_fields_(query::IgnoresOrderOfFields(whole)),
+      quick_bytes_(is_light ? kQuickInputBytes : 0) {
   known_[""].collection = context_.statement.collection;
 }
 
@@ -145,7 +146,7 @@ std::string PipelineReads::FullName(const std::string& collection) const {
 
 void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   if (reading->is_abandoned) return;
-  if (reading->range_walk != nullptr || reading->sorted_walk != nullptr) return NextPage(reading);
+  if (reading->walk != nullptr) return NextPage(reading);
   const auto known = known_.find(reading->collection);
   if (known == known_.end()) return Open(reading);
   StatementContext statement = context_.statement;
@@ -190,19 +191,21 @@ absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Readin
   TERRANE_ASSIGN_OR_RETURN(
       const FilterPlan keys,
       PlanFilter(statement.collection->pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms()));
-  RangeWalk::Settings settings{statement.environment->calls, statement.Scope(), context_.deadline};
+  std::deque<WalkPiece> pieces;
   // The pipeline has its own filter, so this one is never sent. It lets the ranges of a chunk be requested together.
   const auto shared = std::make_shared<const std::string>();
-  for (const KeyRange& range : keys.ranges) settings.pieces.push_back({range, "", shared});
+  for (const KeyRange& range : keys.ranges) pieces.push_back({range, "", shared});
   v1::ShardAggregateRequest request;
   request.set_pipeline(reading->part.ToBson());
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
+  if (!reading->collection.empty() || !ignores_order_of_fields_) request.mutable_search()->clear_in_index_order();
   const auto note_work = [plans = statement.plans, examined = examined_](v1::ShardAggregateResponse& page) {
     *examined += page.work().keys() + page.work().documents();
     if (plans != nullptr) plans->Add(page.plans());
   };
-  reading->range_walk = RangeWalk::Make(std::move(settings), kAggregate, std::move(request), note_work);
+  reading->walk = WalkInKeyOrder({statement.environment->calls, statement.Scope(), context_.deadline},
+                                 std::move(pieces), kAggregate, std::move(request), note_work);
   return absl::OkStatus();
 }
 
@@ -228,19 +231,18 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   // Of the later stages, only a group is sure not to see the order of fields.
   if (read.distinct.empty()) request.mutable_search()->clear_in_index_order();
   request.mutable_search()->set_keeps_failures(read.keeps_failures);
-  reading->sorted_walk = std::make_shared<SortedWalk>(statement, context_.deadline, keys.ranges, std::move(request));
+  const auto note_work = [examined = examined_](const v1::SearchWork& work) {
+    *examined += work.keys() + work.documents();
+  };
+  reading->walk = WalkInSortOrder(statement, context_.deadline, keys.ranges, std::move(request), note_work);
   return absl::OkStatus();
 }
 
 void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
-  const auto take = [this, reading, quick_bytes = quick_bytes_,
-                     examined = examined_]<typename Page>(absl::StatusOr<Page> answer) {
-    if constexpr (std::is_same_v<Page, SortedPage>) {
-      if (answer.ok()) *examined += answer->examined;
-      if (answer.ok() && answer->no_order) answer = query::NoOrder();
-    }
+  const auto take = [this, reading, quick_bytes = quick_bytes_](absl::StatusOr<WalkPage> answer) {
+    if (answer.ok() && answer->no_order) answer = query::NoOrder();
     const int64_t bytes = answer.ok() && quick_bytes > 0 ? InputBytesOf(answer->documents) : quick_bytes;
-    Strand::Task task = [this, reading, bytes, page = std::make_shared<absl::StatusOr<Page>>(std::move(answer))] {
+    Strand::Task task = [this, reading, bytes, page = std::make_shared<absl::StatusOr<WalkPage>>(std::move(answer))] {
       reading->awaits_page = false;
       quick_bytes_ = std::max<int64_t>(0, quick_bytes_ - bytes);
       if (!page->ok()) return Ended(reading, page->status());
@@ -249,18 +251,17 @@ void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
       reading->next = 0;
       reading->is_requested = false;
       if ((*page)->is_last) reading->end = absl::OkStatus();
-      if (reading->is_abandoned && reading->range_walk != nullptr) reading->range_walk->Stop();
+      if (reading->is_abandoned && reading->walk != nullptr) reading->walk->Stop();
     };
     context_.strand->Arrive(std::move(task), bytes < quick_bytes);
   };
   reading->awaits_page = true;
   context_.strand->Expect();
-  reading->range_walk != nullptr ? reading->range_walk->Next(take) : reading->sorted_walk->Next(take);
+  reading->walk->Next(take);
 }
 
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
-  reading->range_walk.reset();
-  reading->sorted_walk.reset();
+  reading->walk.reset();
   if (IsCollectionReplaced(status)) {  // before the first page
     known_.erase(reading->collection);
     return Request(reading);

@@ -15,8 +15,8 @@ namespace terrane::proxy {
 // Use it on the strand only. It must live until the strand is no longer waiting.
 class PipelineReads final : public query::FlowHost {
  public:
-  // `writes`: the pipeline ends with $out or $merge. `is_light`: as query::IsLight. `context` must outlive this object.
-  PipelineReads(const PipelineContext* context, bool writes, bool is_light);
+  // `whole` includes its $out or $merge. `is_light`: as query::IsLight. `context` must outlive this object.
+  PipelineReads(const PipelineContext* context, const query::Pipeline& whole, bool is_light);
 
   std::unique_ptr<query::Source> Read(const std::string& collection, const query::Pipeline& part) override;
   std::unique_ptr<query::Source> ReadSorted(const std::string& collection, const query::SortedRead& read) override;
@@ -53,6 +53,7 @@ class PipelineReads final : public query::FlowHost {
 
   const PipelineContext& context_;
   const bool writes_;
+  const bool ignores_order_of_fields_;
   int64_t quick_bytes_;                 // so much more input may be handled on the threads that bring it
   std::map<std::string, Known> known_;  // by the names of Read. A name keeps its meaning once a shard has answered
   std::vector<std::shared_ptr<Reading>> wanted_;

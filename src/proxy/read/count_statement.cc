@@ -3,7 +3,7 @@
 
 #include "common/status.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/route/range_walk.h"
+#include "proxy/route/key_order.h"
 #include "proxy/route/router.h"
 
 namespace terrane::proxy {
@@ -24,8 +24,8 @@ void RunCount(StatementContext context, const v1::CountRequest& request, v1::Cou
   response->Clear();  // if it runs again
   const auto deadline = [at = context.deadline] { return at; };
   const auto add = [response](v1::ShardCountResponse& page) { response->set_count(response->count() + page.count()); };
-  RangeWalk::Make({context.environment->calls, context.Scope(), deadline, PiecesOf(*plan)}, kCount, std::move(count),
-                  add)
+  WalkInKeyOrder({context.environment->calls, context.Scope(), deadline}, PiecesOf(*plan), kCount, std::move(count),
+                 add)
       ->ToEnd(std::move(done));
 }
 

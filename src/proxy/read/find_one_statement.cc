@@ -35,8 +35,8 @@ void Get(FindOne find, FindPlan plan) {
               });
 }
 
-void SearchOn(FindOne find, const std::shared_ptr<RangeWalk>& walk, int64_t now_ms) {
-  walk->Next([find = std::move(find), walk, now_ms](absl::StatusOr<RangePage> page) {
+void SearchOn(FindOne find, const std::shared_ptr<Walk>& walk, int64_t now_ms) {
+  walk->Next([find = std::move(find), walk, now_ms](absl::StatusOr<WalkPage> page) {
     if (page.ok() && !page->documents.empty()) find.Found(std::string(page->documents[0]));
     if (!page.ok() || page->is_last) return find.done(page.status());
     if (!find.request->in_steps() || find.context.clock().Now() < find.context.began + kSignOfLife)

@@ -125,23 +125,18 @@ void GetDocument(const StatementContext& context, FindPlan plan, const v1::ReadO
   call->Start();
 }
 
-absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& context,
-                                                    std::function<MonotonicTime()> deadline, const std::string& token,
-                                                    v1::ShardScanRequest request, FilterPlan* keys) {
-  RangeWalk::Settings settings{context.environment->calls,
-                               context.Scope(),
-                               std::move(deadline),
-                               PiecesOf(*keys),
-                               request.skip(),
-                               request.limit()};
+absl::StatusOr<std::shared_ptr<Walk>> OpenScan(const StatementContext& context, std::function<MonotonicTime()> deadline,
+                                               const std::string& token, v1::ShardScanRequest request,
+                                               FilterPlan* keys) {
+  Walk::Settings settings{context.environment->calls, context.Scope(), std::move(deadline)};
+  std::deque<WalkPiece> pieces = PiecesOf(*keys);
   settings.scope.may_read_frozen = !token.empty();
-  if (!token.empty())
-    TERRANE_RETURN_IF_ERROR(ResumeWalk(token, context.collection->id, &settings.pieces, &keys->now_ms));
+  if (!token.empty()) TERRANE_RETURN_IF_ERROR(ResumeWalk(token, context.collection->id, &pieces, &keys->now_ms));
   request.set_now_ms(keys->now_ms);
-  return RangeWalk::Make(std::move(settings), kScan, std::move(request),
-                         [plans = context.plans](v1::ShardScanResponse& page) {
-                           if (plans != nullptr) plans->Add(page.plans());
-                         });
+  return WalkInKeyOrder(std::move(settings), std::move(pieces), kScan, std::move(request),
+                        [plans = context.plans](v1::ShardScanResponse& page) {
+                          if (plans != nullptr) plans->Add(page.plans());
+                        });
 }
 
 bool IsSortedToken(const std::string& token) {

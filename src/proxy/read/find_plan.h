@@ -9,7 +9,7 @@
 #include "absl/status/statusor.h"
 #include "common/packed_strings.h"
 #include "document/projection.h"
-#include "proxy/route/range_walk.h"
+#include "proxy/route/key_order.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/statement.h"
@@ -56,11 +56,11 @@ void GetDocument(const StatementContext& context, FindPlan plan, const v1::ReadO
                  std::function<void(const absl::Status&, v1::ShardGetResponse&)> then);
 // A search in key order, after `token` unless that is empty. Then keys->now_ms becomes that of the first request.
 // kInvalidArgument: it is not a token, or belongs to another collection.
-absl::StatusOr<std::shared_ptr<RangeWalk>> OpenScan(const StatementContext& context,
-                                                    std::function<MonotonicTime()> deadline, const std::string& token,
-                                                    v1::ShardScanRequest request, FilterPlan* keys);
+absl::StatusOr<std::shared_ptr<Walk>> OpenScan(const StatementContext& context, std::function<MonotonicTime()> deadline,
+                                               const std::string& token, v1::ShardScanRequest request,
+                                               FilterPlan* keys);
 bool IsSortedToken(const std::string& token);
-// Checks the sort of the request, if it has one, and lets it continue after a SortedWalk::Token unless that is empty.
+// Checks the sort of the request, if it has one, and lets it continue after a WalkPage::sorted_token unless that is empty.
 absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request);
 
 // Converts a document from a shard to the client's format.

@@ -11,7 +11,7 @@
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/read/sorted_walk.h"
+#include "proxy/read/sorted_order.h"
 #include "query/needs.h"
 #include "routing/range_proto.h"
 
@@ -78,7 +78,8 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   }
 
   absl::Status Scan() {
-    TERRANE_ASSIGN_OR_RETURN(scan_, OpenScan(context_, PageDeadline(context_, stream_->call()), request_.resume_token(),
+    in_key_order_ = true;
+    TERRANE_ASSIGN_OR_RETURN(walk_, OpenScan(context_, PageDeadline(context_, stream_->call()), request_.resume_token(),
                                              ShardRequest<v1::ShardScanRequest>(), &plan_.keys));
     Next();
     return absl::OkStatus();
@@ -91,8 +92,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
     if (!sort_.empty() && (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)))
       return AsPipeline();
-    sorted_ = std::make_shared<SortedWalk>(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges,
-                                           std::move(request));
+    walk_ = WalkInSortOrder(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges, std::move(request));
     Next();
     return absl::OkStatus();
   }
@@ -123,28 +123,22 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   }
 
   void Next() {
-    const auto take = [self = shared_from_this()](auto page) {
+    walk_->Next([self = shared_from_this()](absl::StatusOr<WalkPage> page) {
       const absl::Status status = page.ok() ? self->Take(*page) : page.status();
       if (!status.ok()) self->stream_->Finish(status);
-    };
-    scan_ != nullptr ? scan_->Next(take) : sorted_->Next(take);
+    });
   }
 
-  absl::Status Take(RangePage& page) {
-    Write(page, ResumeTokenOf(context_.collection->id, page.rest, plan_.keys.now_ms));
-    return absl::OkStatus();
-  }
-
-  absl::Status Take(SortedPage& page) {
+  absl::Status Take(WalkPage& page) {
     if (page.no_order) return sort_.empty() ? Scan() : AsPipeline();
-    Write(page, sorted_->Token());
+    Write(page,
+          in_key_order_ ? ResumeTokenOf(context_.collection->id, page.rest, plan_.keys.now_ms) : page.sorted_token);
     return absl::OkStatus();
   }
 
-  template <typename Page>
-  void Write(Page& page, std::string token) {
+  void Write(WalkPage& page, std::string token) {
     const MonotonicTime now = context_.clock().Now();
-    if (page.documents.empty() && page.is_last && scan_ != nullptr) return stream_->Finish(absl::OkStatus());
+    if (page.documents.empty() && page.is_last && in_key_order_) return stream_->Finish(absl::OkStatus());
     // If nothing was found for a while, an empty answer shows that the search is still running. Not while documents are
     // skipped, because a resume token does not contain how many are left to skip.
     if (page.documents.empty() && !page.is_last && (page.skips || now - last_written_ <= kSignOfLife)) return Next();
@@ -156,7 +150,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
         [&](std::function<void(bool)> written) { stream_->WriteThen(std::move(response), std::move(written)); },
         [self = shared_from_this()](bool ok) {
           if (ok) return self->Next();
-          if (self->scan_ != nullptr) self->scan_->Stop();
+          self->walk_->Stop();
           self->stream_->Finish(absl::CancelledError("the client has gone"));
         });
   }
@@ -167,8 +161,8 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   FindPlan plan_;
   std::string sort_;       // BSON
   std::string preferred_;  // the same, if the order is only that of an index
-  std::shared_ptr<RangeWalk> scan_;
-  std::shared_ptr<SortedWalk> sorted_;
+  std::shared_ptr<Walk> walk_;
+  bool in_key_order_ = false;
   std::shared_ptr<PageWindow> window_;
   MonotonicTime last_written_ = context_.clock().Now();
 };

@@ -150,7 +150,7 @@ absl::Status RangeSlots::Answered(const RangeBatch& batch, RangeAnswer whole) {
 }
 
 // Takes what the limit and the size of a page allow. An older shard names no places, so its page is not cut by size.
-void RangeSlots::TakeDocuments(RangeSlot* slot, RangePage* page) {
+void RangeSlots::TakeDocuments(RangeSlot* slot, WalkPage* page) {
   PackedStrings& all = slot->answer->documents;
   const auto skipped = static_cast<int>(std::min<int64_t>(left_.skip, slot->end - slot->next));
   left_.skip -= skipped;
@@ -173,9 +173,9 @@ void RangeSlots::TakeDocuments(RangeSlot* slot, RangePage* page) {
   }
 }
 
-std::optional<RangePage> RangeSlots::Take() {
+std::optional<WalkPage> RangeSlots::Take() {
   if (!slots_.empty() && slots_.front().answer == nullptr) return std::nullopt;
-  RangePage page;
+  WalkPage page;
   for (; !slots_.empty() && slots_.front().answer != nullptr; slots_.pop_front()) {
     RangeSlot& slot = slots_.front();
     if (slot.next == slot.end) continue;

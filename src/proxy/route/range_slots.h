@@ -1,4 +1,4 @@
-// The state of a RangeWalk: which shard to ask for which ranges, and which results are next. Pure.
+// The state of a walk in key order: which shard to ask for which ranges, and which results are next. Pure.
 #pragma once
 
 #include <list>
@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "common/packed_strings.h"
+#include "proxy/route/walk_page.h"
 #include "proxy/route/walk_piece.h"
 #include "routing/chunk_map.h"
 #include "terrane/v1/shard.pb.h"
@@ -51,13 +52,6 @@ struct RangeBatch {
   int64_t most_bytes = 0;
 };
 
-struct RangePage {
-  PackedStrings documents;
-  bool is_last = false;
-  bool skips = false;             // documents are still to be skipped
-  std::optional<WalkPiece> rest;  // where another walk would continue; nullopt: nothing is left
-};
-
 class RangeSlots {
  public:
   struct Limits {
@@ -75,12 +69,12 @@ class RangeSlots {
   bool IsFirst(const RangeBatch& batch) const { return batch.slots[0] == slots_.begin(); }
 
   // nullopt: the first range has not answered.
-  std::optional<RangePage> Take();
+  std::optional<WalkPage> Take();
 
  private:
   using Slot = std::list<RangeSlot>::iterator;
   void FitToChunk(Slot slot, const KeyRange& chunk);
-  void TakeDocuments(RangeSlot* slot, RangePage* page);
+  void TakeDocuments(RangeSlot* slot, WalkPage* page);
   void SetLimits(size_t shards, RangeBatch* batch) const;
 
   std::list<RangeSlot> slots_;  // in key order

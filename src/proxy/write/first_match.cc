@@ -6,7 +6,7 @@
 
 #include "document/builder.h"
 #include "document/key_encoding.h"
-#include "proxy/route/range_walk.h"
+#include "proxy/route/key_order.h"
 #include "proxy/route/too_old.h"
 #include "routing/write_options.h"
 
@@ -34,15 +34,15 @@ Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const v1
   *request.mutable_search() = statement.search();
   std::mutex mutex;
   FirstMatch first;
-  const auto walk = RangeWalk::Make(
-      {context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }, std::move(pieces)},
-      kFindFirst, std::move(request), [&](FirstMatch& page) {
-        const std::lock_guard lock(mutex);
-        if (Precedes(page, first)) first.Swap(&page);
-      });
+  const auto walk =
+      WalkInKeyOrder({context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }},
+                     std::move(pieces), kFindFirst, std::move(request), [&](FirstMatch& page) {
+                       const std::lock_guard lock(mutex);
+                       if (Precedes(page, first)) first.Swap(&page);
+                     });
   for (bool goes_on = true; goes_on;) {
-    TERRANE_CO_ASSIGN_OR_RETURN(const RangePage page,
-                                co_await Callback<absl::StatusOr<RangePage>>([&](auto then) { walk->Next(then); }));
+    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page,
+                                co_await Callback<absl::StatusOr<WalkPage>>([&](auto then) { walk->Next(then); }));
     const std::lock_guard lock(mutex);
     const bool is_known = page.rest && statement.sort().empty() && first.has_first() &&
                           (first.changed() || first.first().shard_key() < page.rest->range.min);

@@ -1,0 +1,247 @@
+#include "proxy/read/sorted_order.h"
+
+#include <algorithm>
+
+#include "common/status.h"
+#include "proxy/read/plan_collector.h"
+#include "proxy/read/sorted_parts.h"
+
+namespace terrane::proxy {
+namespace {
+
+constexpr int64_t kSortedAnswerBytes = 1 << 20;
+constexpr int64_t kBytesAhead = 16 << 20;  // of all parts together
+constexpr int64_t kLeastPageBytes = 64 << 10;
+
+bool IsMissing(const SortedPart& part) {
+  return part.documents.empty() && !part.done;
+}
+
+// A shard that has sorted sends all its matches at once, however small a page is.
+int64_t BytesOfWholeSorts(const std::vector<SortedPart>& parts) {
+  int64_t all = 0;
+  for (const SortedPart& part : parts) {
+    const auto bytes = static_cast<int64_t>(part.documents.bytes_before_last());
+    if (bytes > 2 * kSortedAnswerBytes) all += bytes;
+  }
+  return all;
+}
+
+// It asks in rounds, so no request is running between two pages.
+class SortedOrder final : public WalkOrder {
+ public:
+  SortedOrder(StatementContext context, size_t shards, const std::vector<KeyRange>& ranges,
+              v1::ShardSortedRequest request, std::function<void(const v1::SearchWork&)> note)
+      : context_(std::move(context)),
+        most_running_(shards),
+        note_(std::move(note)),
+        request_(std::move(request)),
+        skip_(request_.skip()),
+        limit_(request_.limit() > INT64_MAX - skip_ ? 0 : request_.limit()),  // no collection has so many documents
+        parts_(SortedPartsOf(*Map(), context_.collection->id, ranges)) {
+    request_.set_packs(true);
+    if (request_.has_after()) last_ = request_.after();
+    for (SortedPart& part : parts_) part.after = last_;
+  }
+
+  absl::StatusOr<std::optional<WalkPage>> Take() override;
+  void AskShards(const routing::ChunkMap& map, Walk& walk) override;
+
+ private:
+  void BeginRound();
+  void Ask(Walk& walk, SortedPart* part);
+  absl::Status Answered(Walk* walk, SortedPart* part, CallEnd how, const absl::Status& status,
+                        v1::ShardSortedResponse& page);
+  bool Divide();
+  WalkPage Merge();
+  std::string Token() const;
+  std::shared_ptr<const routing::ChunkMap> Map() const { return context_.environment->calls->table->Get(); }
+
+  const StatementContext context_;
+  const size_t most_running_;
+  const std::function<void(const v1::SearchWork&)> note_;
+  v1::ShardSortedRequest request_;  // gets the order once all shards have agreed
+  int64_t skip_;                    // this one and the next: what is left
+  int64_t limit_;
+  std::vector<SortedPart> parts_;
+  Budget::Share memory_{context_.environment->pipeline_memory};
+  std::optional<v1::SortedPlace> last_;  // of the last document that was given
+
+  // Of a round. It asks for these parts in turn.
+  std::vector<SortedPart*> round_;
+  size_t asked_ = 0;
+  size_t answered_ = 0;
+  absl::Status error_;
+  bool no_order_ = false;
+  std::optional<v1::SortedOrder> order_chosen_;
+};
+
+absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take() {
+  if (answered_ < round_.size()) return std::nullopt;
+  TERRANE_RETURN_IF_ERROR(error_);
+  if (no_order_ && last_) return Unavailable("the index that this search read was dropped; search again");
+  const bool has_asked = !std::exchange(round_, {}).empty();
+  if (has_asked ? !no_order_ && Divide() : std::ranges::any_of(parts_, IsMissing)) {
+    BeginRound();
+    return std::nullopt;
+  }
+  // Without room, the caller sorts, perhaps with temporary files.
+  if (no_order_ || (has_asked && !last_ && !memory_.Resize(BytesOfWholeSorts(parts_))))
+    return WalkPage{.is_last = true, .no_order = true};
+  if (order_chosen_ && !request_.has_order()) request_.mutable_order()->Swap(&*order_chosen_);
+  WalkPage page = Merge();
+  page.sorted_token = Token();
+  return page;
+}
+
+// With each part that needs its next page soon.
+void SortedOrder::BeginRound() {
+  asked_ = answered_ = 0;
+  for (SortedPart& part : parts_) {
+    const bool enough = limit_ > 0 && std::ssize(part.documents) >= skip_ + limit_;
+    if (!part.done && !enough && part.documents.size() <= part.last_page / 2) round_.push_back(&part);
+  }
+}
+
+void SortedOrder::AskShards(const routing::ChunkMap& /*map*/, Walk& walk) {
+  while (asked_ < round_.size() && asked_ - answered_ < most_running_) Ask(walk, round_[asked_++]);
+}
+
+void SortedOrder::Ask(Walk& walk, SortedPart* part) {
+  // An error waits for the end of the round, so that no call outlives the statement's share of memory.
+  const auto take = [this, &walk, part](CallEnd how, const absl::Status& status, v1::ShardSortedResponse& page) {
+    ++answered_;
+    error_.Update(Answered(&walk, part, how, status, page));
+    return absl::OkStatus();
+  };
+  auto& call = walk.Ask(kSorted, part->chunks.front().range.min, take);
+  v1::ShardSortedRequest& request = call.request = request_;
+  if (part->after) *request.mutable_after() = *part->after;
+  request.set_skip(parts_.size() == 1 && part->documents.empty() ? skip_ : 0);
+  request.set_limit(limit_ > 0 ? skip_ + limit_ : 0);
+  request.set_page_bytes(std::clamp<int64_t>(kBytesAhead / std::ssize(parts_), kLeastPageBytes, kSortedAnswerBytes));
+  call.fits = [this, part, &request](const routing::ChunkRoute& route) {
+    return SetOthers(*Map(), context_.collection->id, *part, route, &request);
+  };
+}
+
+absl::Status SortedOrder::Answered(Walk* walk, SortedPart* part, CallEnd how, const absl::Status& status,
+                                   v1::ShardSortedResponse& page) {
+  if (how == CallEnd::kReplan || page.not_together()) {
+    part->again = how == CallEnd::kReplan ? SortedPart::Again::kNewOwners : SortedPart::Again::kAlone;
+    part->refused.assign(page.refused().begin(), page.refused().end());
+    return absl::OkStatus();
+  }
+  if (context_.plans != nullptr) context_.plans->Add(page.plans(), page.no_order());
+  if (note_) note_(page.work());
+  const bool is_too_old =
+      absl::IsUnimplemented(status) || (request_.sort().empty() && !last_ && absl::IsInvalidArgument(status));
+  if (is_too_old || page.no_order()) {
+    no_order_ = true;
+    return absl::OkStatus();
+  }
+  TERRANE_RETURN_IF_ERROR(status);
+  walk->StayInCollection();
+  if (page.skipped() > 0) skip_ -= std::min(skip_, page.skipped());  // it is the only part
+  part->done = page.done();
+  part->last_page = static_cast<size_t>(page.documents_size()) + static_cast<size_t>(page.place_ends_size()) / 3;
+  if (page.has_reached()) part->after = std::move(*page.mutable_reached());
+  if (!request_.has_order()) {
+    if (!order_chosen_) order_chosen_ = page.order();
+    no_order_ = no_order_ || order_chosen_->fields() != page.order().fields() ||
+                order_chosen_->descending_keys() != page.order().descending_keys();
+  }
+  return part->documents.Add(&page, [part](std::string_view shard_key) { return part->Has(shard_key); });
+}
+
+// Returns whether some requests must be sent again.
+bool SortedOrder::Divide() {
+  if (std::ranges::count(parts_, SortedPart::Again::kNo, &SortedPart::again) == std::ssize(parts_)) return false;
+  for (SortedPart& part : std::exchange(parts_, {})) {
+    if (part.again != SortedPart::Again::kNo) {
+      std::ranges::move(Divided(*Map(), context_.collection->id, part), std::back_inserter(parts_));
+      // What was read before stays. Its end is where the others begin.
+      if (part.documents.empty()) continue;
+      part.done = true;
+      part.again = SortedPart::Again::kNo;
+    }
+    parts_.push_back(std::move(part));
+  }
+  return true;
+}
+
+// Takes the next documents, as far as they are known.
+WalkPage SortedOrder::Merge() {
+  WalkPage page{.skips = skip_ > 0};
+  std::vector<SortedPart*> heap;
+  std::optional<SortedPlaceView> known;  // the parts that wait for a page have nothing up to here
+  for (SortedPart& part : parts_) {
+    if (IsMissing(part)) {
+      if (!part.after) return page;
+      const SortedPlaceView reached{part.after->fields(), part.after->key().shard_key(), part.after->key().id()};
+      if (!known || ComesBefore(reached, *known, request_.order().descending_keys())) known = reached;
+    }
+    if (!part.documents.empty()) heap.push_back(&part);
+  }
+  const auto later = [this](const SortedPart* a, const SortedPart* b) {
+    return ComesBefore(b->documents.first_place(), a->documents.first_place(), request_.order().descending_keys());
+  };
+  std::ranges::make_heap(heap, later);
+  std::optional<SortedPlaceView> last;
+  while (!page.is_last && !heap.empty() && page.documents.bytes() < size_t{kSortedAnswerBytes}) {
+    if (known && ComesBefore(*known, heap.front()->documents.first_place(), request_.order().descending_keys())) break;
+    std::ranges::pop_heap(heap, later);
+    SortedPart& part = *heap.back();
+    if (skip_ > 0) {
+      --skip_;
+    } else {
+      page.documents.Add(part.documents.first());
+      last = part.documents.first_place();
+      page.is_last = limit_ > 0 && --limit_ == 0;
+    }
+    part.documents.Pop();
+    if (IsMissing(part)) break;
+    if (part.documents.empty()) {
+      heap.pop_back();
+    } else {
+      std::ranges::push_heap(heap, later);
+    }
+  }
+  if (last) {
+    v1::SortedPlace& place = last_.emplace();
+    place.mutable_fields()->assign(last->fields);
+    place.mutable_key()->mutable_shard_key()->assign(last->shard_key);
+    place.mutable_key()->mutable_id()->assign(last->id);
+  }
+  // Memory of pages that are merged is free while the client takes its time.
+  for (SortedPart& part : parts_) {
+    if (part.documents.empty()) part.documents = {};
+  }
+  page.is_last = page.is_last || (heap.empty() && !known);
+  page.skips = skip_ > 0;
+  return page;
+}
+
+std::string SortedOrder::Token() const {
+  if (!last_ || skip_ > 0) return "";
+  v1::ShardSortedRequest token;
+  token.mutable_route()->set_collection_id(context_.collection->id.value());
+  *token.mutable_order() = request_.order();
+  *token.mutable_after() = *last_;
+  token.set_now_ms(request_.now_ms());
+  return token.SerializeAsString();
+}
+
+}  // namespace
+
+std::shared_ptr<Walk> WalkInSortOrder(const StatementContext& context, std::function<MonotonicTime()> deadline,
+                                      const std::vector<KeyRange>& ranges, v1::ShardSortedRequest request,
+                                      std::function<void(const v1::SearchWork&)> note) {
+  Walk::Settings settings{context.environment->calls, context.Scope(), std::move(deadline)};
+  settings.scope.may_read_frozen = request.has_after();
+  auto order =
+      std::make_unique<SortedOrder>(context, settings.ShardsAtOnce(), ranges, std::move(request), std::move(note));
+  return std::make_shared<Walk>(std::move(settings), std::move(order));
+}
+
+}  // namespace terrane::proxy

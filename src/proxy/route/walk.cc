@@ -1,0 +1,65 @@
+#include "proxy/route/walk.h"
+
+#include <algorithm>
+
+#include "proxy/route/replaced.h"
+
+namespace terrane::proxy {
+
+// The requests of a transaction take turns anyway, and none may outlive its statement.
+size_t Walk::Settings::ShardsAtOnce() const {
+  constexpr size_t kMost = 64;
+  return scope.caller != nullptr && scope.caller->attachment() != nullptr ? 1 : kMost;
+}
+
+void Walk::Next(OnPage then) {
+  std::unique_lock lock(mutex_);
+  waiting_ = std::move(then);
+  Advance(std::move(lock));
+}
+
+void Walk::ToEnd(std::function<void(absl::Status)> done) {
+  Next([self = shared_from_this(), done = std::move(done)](const absl::StatusOr<WalkPage>& page) {
+    page.ok() && !page->is_last ? self->ToEnd(done) : done(page.status());
+  });
+}
+
+void Walk::Stop() {
+  std::lock_guard lock(mutex_);
+  StopLocked();
+}
+
+void Walk::StopLocked() {
+  stopped_ = true;
+  for (const auto& call : std::exchange(running_, {})) call->Abandon();
+}
+
+void Walk::Advance(std::unique_lock<std::mutex> lock) {
+  if (waiting_ == nullptr) return;
+  const std::shared_ptr<Walk> self = shared_from_this();
+  absl::StatusOr<std::optional<WalkPage>> page = error_.ok() ? order_->Take() : error_;
+  if (!page.ok() || page->has_value()) {
+    if (!page.ok() || (*page)->is_last) StopLocked();
+    const OnPage then = std::exchange(waiting_, nullptr);
+    lock.unlock();
+    return page.ok() ? then(**std::move(page)) : then(page.status());
+  }
+  const ptrdiff_t started = std::ssize(running_);
+  order_->AskShards(*settings_.environment->table->Get(), *this);
+  const std::vector<std::shared_ptr<RoutedCall>> calls(running_.begin() + started, running_.end());
+  lock.unlock();
+  for (const auto& call : calls) call->Start();
+}
+
+void Walk::Answered(const RoutedCall& call, CallEnd how, const absl::Status& status,
+                    const std::function<absl::Status(CallEnd)>& take) {
+  std::unique_lock lock(mutex_);
+  if (stopped_) return;
+  std::erase_if(running_, [&call](const auto& one) { return one.get() == &call; });
+  // Another answer may have shown meanwhile that the statement began before the resharding.
+  const bool may_continue = settings_.scope.may_read_frozen && !call.scope().may_read_frozen;
+  error_.Update(take(may_continue && IsCollectionReplaced(status) ? CallEnd::kReplan : how));
+  Advance(std::move(lock));
+}
+
+}  // namespace terrane::proxy
