@@ -1,1 +1,2 @@
 terrane_library(search DEPS document storage)
+terrane_hot(search)

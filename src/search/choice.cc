@@ -37,7 +37,7 @@ class Choice final : public Search {
   }
 
   Step Next() override {
-    if (winner_ != nullptr) return winner_->Next(&row_);
+    if (winner_ != nullptr) return winner_->Next(&shown_);
     if (steps_left_ == 0 || current_->has_ended()) return Choose();
     --steps_left_;
     current_->Advance();

@@ -19,6 +19,7 @@ constexpr size_t kMostCommonFields = 8;
 struct Within {
   std::string prefix;  // of the paths
   document::Collation collation;
+  WantsBounds wants;
 };
 
 void AddConditions(const FilterNode& node, const Within& within, Conjunction* out);
@@ -152,15 +153,17 @@ void AddConditions(const FilterNode& node, const Within& within, Conjunction* ou
       out->emplace_back();  // the expression itself
       return AddExpression(node.values[0], node.collation, out);
     default:
-      out->emplace_back(ConditionOfOperator(node, within.collation)).path = within.prefix + node.path;
+      std::string path = within.prefix + node.path;
+      const bool is_wanted = node.kind != kIn || !within.wants || within.wants(path);
+      out->emplace_back(is_wanted ? ConditionOfOperator(node, within.collation) : Condition()).path = std::move(path);
       out->back().source = &node;
   }
 }
 
 }  // namespace
 
-Conjunction ConditionsOf(const document::Filter& filter) {
-  return ConditionsOf(filter.root(), document::CollationOf(filter));
+Conjunction ConditionsOf(const document::Filter& filter, const WantsBounds& wants) {
+  return ConjunctionOf(filter.root(), {"", document::CollationOf(filter), wants});
 }
 
 Conjunction ConditionsOf(const FilterNode& node, document::Collation collation) {

@@ -1,6 +1,7 @@
 // What a filter says about the values of single fields. Pure. The results refer to the filter.
 #pragma once
 
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -40,7 +41,9 @@ struct Condition {
 using Conditions = std::vector<const Condition*>;
 
 // With a collation, the bounds have sort keys in the place of texts.
-Conjunction ConditionsOf(const document::Filter& filter);
+// A list gets bounds only if `wants` is null or takes its path.
+using WantsBounds = std::function<bool(std::string_view)>;
+Conjunction ConditionsOf(const document::Filter& filter, const WantsBounds& wants = nullptr);
 Conjunction ConditionsOf(const document::FilterNode& node, document::Collation collation);
 Conditions PointersTo(const Conjunction& conjunction);
 

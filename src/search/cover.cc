@@ -70,9 +70,12 @@ bool Cover::AddField(std::string_view path, size_t part, std::vector<Field>* fie
 }
 
 bool Cover::Build(std::string_view values, std::string* document) const {
+  const auto& parts = index_->key->parts();
   absl::InlinedVector<std::string_view, 8> each;
   for (size_t part = 0; part < parts_; ++part) {
-    each.push_back(values.substr(0, document::StoredValueSize(values, index_->key->parts()[part].descending)));
+    const size_t size =
+        part + 1 == parts.size() ? values.size() : document::StoredValueSize(values, parts[part].descending);
+    each.emplace_back(values.data(), std::min(size, values.size()));
     values.remove_prefix(each.back().size());
   }
   document->clear();

@@ -55,7 +55,7 @@ enum class Step {
   kPassed,  // nothing else matches up to the place of the row
   kBusy,    // there is no row
   kEnd,
-  kStuck,  // there is too much to sort. More matches may follow the last row
+  kStuck,  // there is too much to sort, or to read in any order. More matches may follow the last row
   kFailed,
 };
 
@@ -69,7 +69,7 @@ class Operator {
 
   virtual Step Next() = 0;
   // Valid until the next step.
-  const Row& row() const { return row_; }
+  const Row& row() const { return *shown_; }
   virtual void Explain(v1::PlanStage* stage) const = 0;
   // Names up to about `most` of the next rows whose documents will be fetched. Only a hint; it changes no result.
   using Foreseen = std::function<void(const PlaceView&)>;
@@ -77,6 +77,7 @@ class Operator {
 
  protected:
   Row row_;
+  const Row* shown_ = &row_;  // or a row of the input that is passed on unchanged
 };
 
 struct CopySize {

@@ -142,6 +142,20 @@ class IndexScan final : public EntryReader {
     cursor_->Next();  // costs a tenth of a seek, and is often enough
     if (!std::exchange(has_target_, false) || !cursor_->Valid() || (values() < target_) == stream_.backward) return;
     CountEntry();
+    GoToTarget();
+  }
+
+  // While the targets are near, steps are cheaper than a seek.
+  void GoToTarget() {
+    constexpr int kMostSteps = 16, kSeeksBetweenTries = 8;
+    if (++jumps_ % kSeeksBetweenTries == 0) steps_ = kMostSteps;
+    for (int left = steps_; left > 0; --left) {
+      cursor_->Next();
+      if (cursor_->Valid() && (values() < target_) != stream_.backward) continue;
+      steps_ = kMostSteps;
+      return;
+    }
+    steps_ /= 4;
     cursor_->Seek(target_, "");
   }
 
@@ -168,10 +182,12 @@ class IndexScan final : public EntryReader {
       const std::string_view rest = all.substr(offset);
       const Interval* const next = IntervalAtOrAfter(scan_.stored[i], rest, stream_.backward);
       if (next == nullptr) {
+        ++context_.jumps;
         Leave(all.substr(0, offset));
         return false;
       }
       if (stream_.backward ? rest >= next->max : rest < next->min) {
+        ++context_.jumps;
         target_.assign(all, 0, offset).append(stream_.backward ? next->max : next->min);
         has_target_ = true;
         return false;
@@ -192,7 +208,8 @@ class IndexScan final : public EntryReader {
     }
     const std::string inverted = scan_.parts[part].descending ? Inverted(encoded) : "";
     if (!inverted.empty()) encoded = inverted;
-    const absl::StatusOr<document::Value> value = document::DecodeKey(&encoded);
+    const std::optional<std::string_view> text = document::TextOfKey(encoded);
+    const absl::StatusOr<document::Value> value = text ? document::Value::String(*text) : document::DecodeKey(&encoded);
     return value.ok() && std::ranges::all_of(scan_.bounds[part].tests, [&](const document::FilterNode* test) {
              return document::MatchesValue(*test, *value);
            });
@@ -210,6 +227,8 @@ class IndexScan final : public EntryReader {
   // Where the next step seeks to: values, or a range of shard keys.
   std::string target_;
   bool has_target_ = false;
+  int64_t jumps_ = 0;
+  int steps_ = 0;  // that the next jump tries
   const KeyRange* next_range_ = nullptr;
   std::string fields_;
   int64_t entries_ = 0;

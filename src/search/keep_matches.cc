@@ -26,19 +26,20 @@ class MatchFilter final : public Operator {
   Step Next() override {
     const Step step = input_->Next();
     if (step == Step::kBusy) return step;
-    row_ = input_->row();
+    shown_ = &input_->row();
     if (step != Step::kRow) return step;
     if (!exact_ || order_) {
-      if (row_.document.empty()) {
+      if (row().document.empty()) {
+        row_ = *std::exchange(shown_, &row_);
         const absl::StatusOr<std::string_view> document = DocumentOf(row_);
         if (!document.ok()) return context_.Fail(document.status());
         row_.document = *document;
       }
-      if (!context_.Matches(row_.document)) return context_.status.ok() ? Step::kPassed : Step::kFailed;
-      if (order_ && context_.plans.collation.KeyOf(*order_, row_.document) != row_.place.fields) return Step::kPassed;
+      if (!context_.Matches(row().document)) return context_.status.ok() ? Step::kPassed : Step::kFailed;
+      if (order_ && context_.plans.collation.KeyOf(*order_, row().document) != row().place.fields) return Step::kPassed;
     }
-    if (serves_values_) context_.served_value = FirstParts(row_.place.fields, context_.plans.order.fields.parts(), 1);
-    returned_ += row_.count;
+    if (serves_values_) context_.served_value = FirstParts(row().place.fields, context_.plans.order.fields.parts(), 1);
+    returned_ += row().count;
     return step;
   }
 

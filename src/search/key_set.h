@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "document/bytes.h"
 #include "search/executor.h"
 
 namespace terrane::search {
@@ -70,8 +71,16 @@ class KeySet {
   PlaceView PlaceOf(const Key& key) const {
     return {"", BytesOf(key).substr(0, key.shard_key_size), BytesOf(key).substr(key.shard_key_size)};
   }
+  // Keys are too short for memcmp.
+  static bool IsLess(std::string_view a, std::string_view b) {
+    for (; a.size() >= sizeof(uint64_t) && b.size() >= sizeof(uint64_t); a.remove_prefix(8), b.remove_prefix(8)) {
+      const auto x = document::LoadBig<uint64_t>(a), y = document::LoadBig<uint64_t>(b);
+      if (x != y) return x < y;
+    }
+    return a < b;
+  }
   void SortMore() {
-    const auto less = [this](const Key& a, const Key& b) { return BytesOf(a) < BytesOf(b); };
+    const auto less = [this](const Key& a, const Key& b) { return IsLess(BytesOf(a), BytesOf(b)); };
     const auto begin = keys_.begin() + static_cast<ptrdiff_t>(sorted_);
     sorted_ = std::min(keys_.size(), 1024 + 16 * sorted_);
     const auto end = keys_.begin() + static_cast<ptrdiff_t>(sorted_);

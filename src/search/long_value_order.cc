@@ -177,8 +177,8 @@ class EntriesInOrder final : public Operator {
       return Step::kBusy;
     }
     if (step != Step::kRow && step != Step::kPassed) return step;
-    row_ = from.row();
-    if (run_ != nullptr || row_.place.fields.size() <= document::kWholeValueBytes) return step;
+    shown_ = run_ != nullptr ? &(row_ = from.row()) : &from.row();
+    if (run_ != nullptr || row().place.fields.size() <= document::kWholeValueBytes) return step;
     const auto sorted = std::span(stream_.scan.parts).subspan(stream_.fixed_parts, stream_.sorted_parts);
     const std::optional<LongPart> part = FirstLongPart(entries_->values().substr(stream_.prefix.size()), sorted);
     if (!part) return step;

@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "common/utf8.h"
 #include "document/backtracking_pattern.h"
+#include "document/filter/filter_node.h"
 #include "document/index/long_values.h"
 #include "document/key_encoding.h"
 #include "document/work_meter.h"
@@ -23,18 +24,53 @@ absl::Status Fetcher::ReadAhead(const PlaceView& place) {
   return source_.view->Prefetch(list);
 }
 
+std::string_view Fetcher::FromBatch(const PlaceView& place) {
+  for (; batch_ != nullptr && 2 * next_in_batch_ < batch_keys_.size(); ++next_in_batch_) {
+    if (batch_keys_[2 * next_in_batch_ + 1] == place.id && batch_keys_[2 * next_in_batch_] == place.shard_key)
+      return batch_->at(next_in_batch_++);
+  }
+  constexpr int64_t kLeastBatch = 4;
+  int64_t wanted = std::min<int64_t>(fetched_, storage::DocumentBatch::kMost);
+  if (fetched_ <= limit_) wanted = std::min(wanted, limit_ - fetched_ + 1);
+  if (wanted < kLeastBatch) return {};
+  batch_keys_ = {};
+  const auto add = [this](const PlaceView& next) {
+    batch_keys_.Add(next.shard_key);
+    batch_keys_.Add(next.id);
+  };
+  add(place);
+  foresee_(static_cast<size_t>(wanted - 1), add);
+  std::vector<storage::ReadView::DocumentName> names(batch_keys_.size() / 2);
+  for (size_t i = 0; i < names.size(); ++i) names[i] = {batch_keys_[2 * i], batch_keys_[2 * i + 1]};
+  batch_ = source_.view->GetDocuments(source_.copy, names);
+  next_in_batch_ = 1;
+  uses_batches_ = batch_ != nullptr && !batch_->has_waited;
+  return batch_ != nullptr ? batch_->at(0) : "";
+}
+
 absl::StatusOr<std::string_view> Fetcher::Fetch(const PlaceView& place) {
+  constexpr size_t kLargestInBatch = size_t{32} << 10;
   ++fetched_;
-  if (foresee_ && source_.view->WouldWaitFor(source_.copy, place.shard_key, place.id))
+  if (const std::string_view known = uses_batches_ ? FromBatch(place) : ""; !known.empty()) return known;
+  document_.clear();
+  if (foresee_ && source_.view->WouldWaitFor(source_.copy, place.shard_key, place.id, &document_)) {
+    uses_batches_ = false;
     TERRANE_RETURN_IF_ERROR(ReadAhead(place));
-  TERRANE_ASSIGN_OR_RETURN(auto found, source_.view->GetDocument(source_.copy, place.shard_key, place.id));
-  document_ = std::move(found).value_or("");
+  }
+  if (document_.empty()) {
+    TERRANE_ASSIGN_OR_RETURN(auto found, source_.view->GetDocument(source_.copy, place.shard_key, place.id));
+    document_ = std::move(found).value_or("");
+  }
+  if (document_.size() > kLargestInBatch) uses_batches_ = false;
   return document_;
 }
 
 bool Context::Matches(std::string_view document) {
   const Query& query = plans.query;
   if (document.empty()) return false;
+  if (const document::FilterNode& root = query.filter.root();
+      root.kind == document::FilterNode::Kind::kAnd && root.children.empty())
+    return true;
   const document::PatternWatch watch;
   const auto matches_listed = [&] { return absl::StatusOr<bool>(plans.listed->Matches(document)); };
   const absl::StatusOr<bool> matches =

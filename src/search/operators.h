@@ -3,14 +3,16 @@
 
 #include <span>
 
+#include "common/packed_strings.h"
 #include "search/executor.h"
 
 namespace terrane::search {
 
-// What it costs to read an index entry, the next document, and a document by its key.
+// What it costs to read an index entry, the next document, and a document by its key, and to jump in an index.
 inline constexpr int64_t kEntryCost = 1;
 inline constexpr int64_t kScanCost = 2;
 inline constexpr int64_t kFetchCost = 4;
+inline constexpr int64_t kJumpCost = 4;
 
 // Reads the documents of a copy by their keys. When it must wait for a slow disk, it reads the next ones at the same time:
 // more and more of them, because a long run is likely to continue.
@@ -26,13 +28,22 @@ class Fetcher {
     limit_ = limit;
   }
 
+  // For rows in key order that `foresee` names at no cost: it reads them in batches, until it meets a slow disk.
+  void UseBatches() { uses_batches_ = true; }
+
  private:
   absl::Status ReadAhead(const PlaceView& place);
+  // Empty: the document must be read alone.
+  std::string_view FromBatch(const PlaceView& place);
 
   const Source& source_;
   std::function<void(size_t, const Operator::Foreseen&)> foresee_;
   int64_t limit_ = 0;
   int64_t ahead_ = 0;  // how many more documents it reads at the next wait
+  bool uses_batches_ = false;
+  PackedStrings batch_keys_;  // shard key and id of each
+  std::unique_ptr<storage::DocumentBatch> batch_;
+  size_t next_in_batch_ = 0;
   std::string document_;
   int64_t fetched_ = 0;
 };
@@ -59,6 +70,7 @@ struct Context {
   std::string served_value;  // for kFirstOfValues: rows whose fields begin with it are not needed any more
   // For the costs.
   int64_t entries = 0;
+  int64_t jumps = 0;     // from entries that lie outside of the bounds
   int64_t scanned = 0;   // documents
   int64_t gathered = 0;  // keys whose rows are still to come, and lack their documents
   int64_t covered = 0;   // entries that stand for their documents
@@ -99,6 +111,9 @@ std::unique_ptr<Operator> Read(Context* context, const Stream& stream);
 std::unique_ptr<Operator> Gather(Context* context, const Plan& plan);
 std::unique_ptr<Operator> GatherDistinct(Context* context, const Plan& plan);
 std::unique_ptr<Operator> CountEntries(Context* context, const Plan& plan);
+
+// For a plan of kind kUnordered.
+std::unique_ptr<Operator> ReadUnordered(Context* context, const Plan& plan);
 
 // For a plan of kind kRanked. The fields of their rows are the first part of the order.
 std::unique_ptr<Operator> ReadByScore(Context* context, const Plan& plan);

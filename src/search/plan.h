@@ -52,11 +52,12 @@ struct Streams {
 
 struct Plan {
   enum class Kind {
-    kStream,    // merges `streams`
-    kGather,    // collects the keys of the documents from all `branches`, and sorts them
-    kCount,     // counts the entries of the only scan
-    kDistinct,  // like kGather, but jumps to the next value after a match
-    kRanked,    // reads the only scan by score or distance
+    kStream,     // merges `streams`
+    kGather,     // collects the keys of the documents from all `branches`, and sorts them
+    kCount,      // counts the entries of the only scan
+    kDistinct,   // like kGather, but jumps to the next value after a match
+    kRanked,     // reads the only scan by score or distance
+    kUnordered,  // gives the entries of the only scan as they come; see Query::in_any_order
   };
   Kind kind = Kind::kStream;
   std::vector<Streams> streams;

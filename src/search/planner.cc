@@ -42,13 +42,27 @@ bool IsRanked(const SharedScan& scan) {
   return scan->ranked_part.has_value();
 }
 
+bool MayBound(const Schema& schema, std::string_view path) {
+  return path == "_id" || std::ranges::count(schema.shard_key.paths(), path) > 0 ||
+         std::ranges::any_of(schema.indexes, [path](const Index& index) {
+           return index.key->kind() != document::IndexKey::Kind::kPlain || index.key->filter() ||
+                  std::ranges::count(index.key->parts(), path, &document::SortOrder::Part::path) > 0;
+         });
+}
+
+// Null unless the plan reads all entries of one scan before it gives a row.
+const Scan* GatheredBy(const Plan& plan) {
+  const bool gathers = plan.kind == Plan::Kind::kGather || plan.kind == Plan::Kind::kCount;
+  return gathers && plan.branches.size() == 1 && plan.branches[0].size() == 1 ? plan.branches[0][0].get() : nullptr;
+}
+
 class Planner {
  public:
   explicit Planner(Plans* plans)
       : plans_(*plans),
         query_(plans->query),
         schema_(plans->schema),
-        filter_(ConditionsOf(query_.filter)),
+        filter_(ConditionsOf(query_.filter, [this](std::string_view path) { return MayBound(schema_, path); })),
         read_(PathsReadBy(query_)) {}
 
   void Run() {
@@ -62,13 +76,14 @@ class Planner {
     plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
     FindCovers();
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
-    if (AddRanked(scans)) return;
+    if (AddRanked(scans) || AddUnordered(scans, conditions)) return;
     for (const SharedScan& scan : scans) AddDistinct(scan);
     if (conditions.empty()) KeepLeadingDistinct();
     for (const SharedScan& scan : scans) {
       if (std::optional<Plan> best = Unbeatable(scan)) return plans_.candidates.push_back(*std::move(best));
     }
     for (const SharedScan& scan : scans) AddPlansOf(scan);
+    DropOutdone();
     AddUnions(conditions);
     DropHopeless();
   }
@@ -190,6 +205,36 @@ class Planner {
     plan.sorts = parts.size() > 1 || plans_.order.descending_keys;
     plan.sorted_parts = 1;
     return true;
+  }
+
+  // Only if no other plan can read less, so that it needs no trial.
+  bool AddUnordered(const std::vector<SharedScan>& scans, const Conditions& conditions) {
+    if (!query_.in_any_order || query_.needs != Query::Needs::kDocuments ||
+        std::ranges::any_of(conditions, [](const Condition* one) { return !one->alternatives.empty(); }))
+      return false;
+    for (const SharedScan& scan : scans) {
+      const auto is_rival = [&](const SharedScan& other) {
+        return other != scan && other->helps && !ReadsNoMoreThan(*scan, *other);
+      };
+      if (!IsCovered(scan) || !MayReadWhole(*scan->index) || std::ranges::any_of(scans, is_rival)) continue;
+      if (StreamsOf(scan, plans_.order)) return false;  // the key order costs nothing
+      plans_.candidates.push_back(GatherPlan({{scan}}, Plan::Kind::kUnordered));
+      return true;
+    }
+    return false;
+  }
+
+  // Indexes often begin with the same fields. The trial of each would read as much as the winner.
+  void DropOutdone() {
+    std::vector<Plan>& candidates = plans_.candidates;
+    for (auto plan = candidates.end(); plan != candidates.begin();) {
+      const Scan* const scan = GatheredBy(*--plan);
+      const auto outdoes = [&](const Plan& other) {
+        return &other != &*plan && GatheredBy(other) != nullptr && (other.covered || !plan->covered) &&
+               (other.exact || !plan->exact) && ReadsNoMoreThan(*GatheredBy(other), *scan);
+      };
+      if (scan != nullptr && std::ranges::any_of(candidates, outdoes)) plan = candidates.erase(plan);
+    }
   }
 
   void AddPlansOf(const SharedScan& scan) {

@@ -42,6 +42,9 @@ struct Query {
   bool keeps_failures = false;  // a document for which $expr fails is a match
   // The caller can do without the order. A search that begins gets stuck if the order costs much, and another index helps.
   bool prefers_order = false;
+  // The caller reads all matches, in any order, and can begin again without this. A search that makes use of it cannot be
+  // resumed, and gets stuck if it has too much to read.
+  bool in_any_order = false;
   // Set: the caller reads only these paths of a match, in any order. So an index entry may stand for the document.
   std::optional<std::vector<std::string>> fields;
 };

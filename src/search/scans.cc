@@ -320,6 +320,24 @@ bool MeetsAllElements(const Scan& scan, size_t part) {
   return true;
 }
 
+bool ReadsNoMoreThan(const Scan& scan, const Scan& other) {
+  const auto is_plain = [](const Index* index) {
+    return index != nullptr && index->key->kind() == document::IndexKey::Kind::kPlain && index->array_fields == 0 &&
+           index->key->collation().is_simple() && !index->key->sparse() && !index->key->filter();
+  };
+  if (!is_plain(scan.index) || !is_plain(other.index)) return false;
+  // It reads nothing outside of the bounds of these parts.
+  size_t leading = 1;
+  while (leading < scan.parts.size() && scan.stored[leading - 1].size() == 1 && ArePoints(scan.stored[leading - 1]))
+    ++leading;
+  for (size_t i = 0; i < other.parts.size(); ++i) {
+    if (other.bounds[i].narrows() && std::ranges::count(std::span(scan.parts).first(leading), other.parts[i].path,
+                                                        &document::SortOrder::Part::path) == 0)
+      return false;
+  }
+  return true;
+}
+
 std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order) {
   const auto& wanted = order.fields.parts();
   if (wanted.empty() && scan->index == nullptr) return Streams{.scan = std::move(scan)};

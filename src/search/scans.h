@@ -18,4 +18,7 @@ bool MeetsAllElements(const Scan& scan, size_t part);
 // nullopt: not even the first field of the order comes sorted, or that takes too many streams.
 std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order);
 
+// Whether `scan` reads no more entries than `other`, whatever the documents are. Both are for the same conditions.
+bool ReadsNoMoreThan(const Scan& scan, const Scan& other);
+
 }  // namespace terrane::search

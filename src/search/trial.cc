@@ -19,6 +19,7 @@ std::unique_ptr<Operator> AccessOf(Context* context, const Plan& plan) {
   if (plan.kind == Plan::Kind::kGather) return Gather(context, plan);
   if (plan.kind == Plan::Kind::kDistinct) return GatherDistinct(context, plan);
   if (plan.kind == Plan::Kind::kCount) return CountEntries(context, plan);
+  if (plan.kind == Plan::Kind::kUnordered) return ReadUnordered(context, plan);
   if (plan.kind == Plan::Kind::kRanked)
     return document::HasNear(context->plans.query.filter) ? ReadByDistance(context, plan) : ReadByScore(context, plan);
   const std::optional<Place>& after = context->source.after;
@@ -45,7 +46,7 @@ int64_t AdvantageOfCover(const Plan& plan, const CopySize& size) {
 
 int64_t CostOf(const Context& work, int64_t advantage) {
   return kEntryCost * (work.entries + work.covered + 2 * work.repeated) / advantage + kScanCost * work.scanned +
-         kFetchCost * work.fetcher.fetched();
+         kJumpCost * work.jumps + kFetchCost * work.fetcher.fetched();
 }
 
 // Of a plan that has no bounds.
@@ -73,6 +74,8 @@ Operator& Trial::Root() {
   if (plan_.sorts) root_ = SortRuns(&context_, std::move(root_));
   context_.fetcher.ReadAheadWith([this](size_t most, const Operator::Foreseen& add) { Foresee(most, add); },
                                  sorts_all() ? 0 : context_.plans.query.limit);
+  const bool is_named = plan_.streams.size() == 1 && plan_.streams[0].scan->named && plan_.sorted_parts == 0;
+  if (plan_.kind == Plan::Kind::kGather || is_named) context_.fetcher.UseBatches();
   return *root_;
 }
 
@@ -141,15 +144,16 @@ int64_t Trial::Cost(const CopySize* size) const {
   return cost + (plan_.sorted_parts == 0 ? ScaledToLimit(kWholeScanCost, context_.plans.query) : 0);
 }
 
-Step Trial::Next(Row* row) {
+Step Trial::Next(const Row** row) {
   if (given_ < kept_.size()) {
     const Kept& kept = kept_[given_++];
-    *row = {.place = kept.place.view(), .document = kept.document, .fetcher = &context_.fetcher};
+    given_row_ = {.place = kept.place.view(), .document = kept.document, .fetcher = &context_.fetcher};
+    *row = &given_row_;
     return Step::kRow;
   }
   if (last_step_) return *last_step_;
   const Step step = Root().Next();
-  *row = root_->row();
+  *row = &root_->row();
   return step;
 }
 

@@ -37,7 +37,7 @@ class Trial {
   const std::optional<Place>& reached() const { return reached_; }
 
   // For the winner: first the matches of the trial, then the others.
-  Step Next(Row* row);
+  Step Next(const Row** row);
 
   const Plan& plan() const { return plan_; }
   const absl::Status& status() const { return probed_.status.ok() ? context_.status : probed_.status; }
@@ -69,6 +69,7 @@ class Trial {
   std::unique_ptr<Operator> probe_;
   std::vector<Kept> kept_;
   size_t given_ = 0;
+  Row given_row_;
   int64_t kept_bytes_ = 0;
   int64_t unfetched_ = 0;  // rows whose documents are still to be read
   std::optional<Place> reached_;

@@ -42,7 +42,7 @@ class ParsingCursor : public Interface {
   void Load() {
     parts_.reset();
     if (!bad_.ok() || !iterator_->Valid()) return;
-    parts_ = parse(iterator_->key());
+    new (&parts_) auto(parse(iterator_->key()));  // a copy would wait for the stores of its fields
     if (!parts_) bad_ = BadKey(family_, iterator_->key());
   }
 

@@ -74,6 +74,9 @@ class DiskWatch {
   MonotonicTime slow_read_until_{0};
 };
 
+// How often this thread has read from a table file of a file system that Watched returns.
+uint64_t FileReadsOfThisThread();
+
 // While `is_on`, the reads of this thread fail at once in each file system that Watched returns.
 class RefusedReads {
  public:

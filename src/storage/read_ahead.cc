@@ -8,12 +8,14 @@
 
 #include "common/machine_cores.h"
 #include "storage/database.h"
+#include "storage/disk_watch.h"
 
 namespace terrane::storage {
 namespace {
 
 constexpr size_t kBytesBeforeReadingAhead = size_t{2} << 20;
 constexpr size_t kAheadBatchBytes = size_t{192} << 10;
+constexpr size_t kLargeDocumentBytes = 1024;
 
 std::atomic<unsigned> threads_reading_ahead = 0;
 
@@ -98,8 +100,8 @@ class alignas(64) AheadCursor final : public DocumentCursor {
     if (thread_ != nullptr) return ShowNextOfBatch();
     run_bytes_ += std::min(document_.size(), kAheadBatchBytes / 8);
     cursor_->Next();
-    static const unsigned most_threads = static_cast<unsigned>(CoresForThisProcess()) / 2;
-    if (run_bytes_ < kBytesBeforeReadingAhead || threads_reading_ahead >= most_threads) return Show();
+    ++run_documents_;
+    if (run_bytes_ < kBytesBeforeReadingAhead || !WantsThread()) return Show();
     thread_ = std::make_unique<BatchThread>(cursor_.get());
     ShowNextOfBatch();
   }
@@ -109,12 +111,25 @@ class alignas(64) AheadCursor final : public DocumentCursor {
   }
 
  private:
+  void BeginRun() {
+    run_bytes_ = run_documents_ = 0;
+    file_reads_ = FileReadsOfThisThread();
+  }
+
+  // To copy a large document costs more than to find it in the cache.
+  bool WantsThread() {
+    static const unsigned most_threads = static_cast<unsigned>(CoresForThisProcess()) / 2;
+    const bool gains = run_bytes_ < run_documents_ * kLargeDocumentBytes || FileReadsOfThisThread() != file_reads_;
+    BeginRun();
+    return gains && threads_reading_ahead < most_threads;
+  }
+
   void Move(void (DocumentCursor::*seek)(std::string_view, std::string_view), std::string_view shard_key,
             std::string_view id) {
     const std::string kept_key(shard_key), kept_id(id);  // they may lie in a batch
     thread_.reset();
     sizes_ = {};
-    run_bytes_ = 0;
+    BeginRun();
     (*cursor_.*seek)(kept_key, kept_id);
     Show();
   }
@@ -125,6 +140,10 @@ class alignas(64) AheadCursor final : public DocumentCursor {
     shard_key_ = cursor_->shard_key();
     id_ = cursor_->id();
     document_ = cursor_->document();
+    // The next document mostly follows in the same block. A wrong address does no harm.
+    const uintptr_t end = reinterpret_cast<uintptr_t>(document_.data()) + document_.size();
+    for (size_t at = 0; at < std::min(document_.size(), kLargeDocumentBytes); at += 64)
+      __builtin_prefetch(reinterpret_cast<const char*>(end + at));
   }
 
   void ShowNextOfBatch() {
@@ -147,7 +166,9 @@ class alignas(64) AheadCursor final : public DocumentCursor {
   const std::unique_ptr<DocumentCursor> cursor_;
   std::unique_ptr<BatchThread> thread_;
   size_t run_bytes_ = 0;
-  std::span<const BatchThread::Sizes> sizes_;  // this one and the next: what is left of the batch
+  size_t run_documents_ = 0;
+  uint64_t file_reads_ = FileReadsOfThisThread();  // before the run
+  std::span<const BatchThread::Sizes> sizes_;      // this one and the next: what is left of the batch
   std::string_view bytes_;
   bool valid_ = false;
   std::string_view shard_key_;

@@ -7,7 +7,8 @@
 
 namespace terrane::storage {
 
-// Gives the same as `cursor`. A thread begins after some MiB without a seek, unless half of the cores have one already.
+// Gives the same as `cursor`. A thread begins after some MiB without a seek, unless half of the cores have one already, or
+// the documents are large and in the cache.
 std::unique_ptr<DocumentCursor> ReadAhead(std::unique_ptr<DocumentCursor> cursor);
 
 }  // namespace terrane::storage

@@ -1,7 +1,10 @@
 #include "storage/read_view.h"
 
+#include <array>
+
 #include "common/status.h"
 #include "storage/database.h"
+#include "storage/disk_watch.h"
 #include "storage/prefetch.h"
 #include "storage/range_iterator.h"
 #include "storage/read_ahead.h"
@@ -10,6 +13,15 @@
 
 namespace terrane::storage {
 namespace {
+
+struct PinnedDocuments final : DocumentBatch {
+  std::string_view at(size_t number) const override {
+    return statuses[number].ok() ? values[number].ToStringView() : "";
+  }
+
+  std::array<rocksdb::PinnableSlice, kMost> values;
+  std::array<rocksdb::Status, kMost> statuses;
+};
 
 class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadViewImpl> {
  public:
@@ -41,9 +53,33 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     return database_->Get(Family::kDocuments, DocumentKey(copy, shard_key, id), snapshot_, reach_);
   }
 
-  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id) const override {
-    return reach_ == Reach::kDisk && database_->IsDiskSlow() &&
-           !database_->Get(Family::kDocuments, DocumentKey(copy, shard_key, id), snapshot_, Reach::kMemory).ok();
+  std::unique_ptr<DocumentBatch> GetDocuments(CopyId copy, std::span<const DocumentName> documents) const override {
+    Check(copy);
+    Require(documents.size() <= DocumentBatch::kMost, "too many documents are read together");
+    if (reach_ == Reach::kMemory) return nullptr;
+    std::array<std::string, DocumentBatch::kMost> keys;
+    std::array<rocksdb::Slice, DocumentBatch::kMost> slices;
+    for (size_t i = 0; i < documents.size(); ++i)
+      slices[i] = keys[i] = DocumentKey(copy, documents[i].shard_key, documents[i].id);
+    rocksdb::ReadOptions options;
+    options.snapshot = snapshot_;
+    options.value_size_soft_limit = 1 << 20;
+    auto batch = std::make_unique<PinnedDocuments>();
+    const uint64_t reads = FileReadsOfThisThread();
+    StopCounting();
+    database_->db()->MultiGet(options, database_->handle(Family::kDocuments), documents.size(), slices.data(),
+                              batch->values.data(), batch->statuses.data());
+    batch->has_waited = FileReadsOfThisThread() != reads && database_->IsDiskSlow();
+    return batch;
+  }
+
+  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id,
+                    std::string* document) const override {
+    Check(copy);
+    if (reach_ == Reach::kMemory || !database_->IsDiskSlow()) return false;
+    auto cached = database_->Get(Family::kDocuments, DocumentKey(copy, shard_key, id), snapshot_, Reach::kMemory);
+    if (cached.ok()) *document = std::move(*cached).value_or("");
+    return !cached.ok();
   }
 
   absl::Status Prefetch(const PrefetchList& list) const override {

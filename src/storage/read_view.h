@@ -106,6 +106,17 @@ class OplogCursor {
   virtual std::string_view entry() const = 0;  // serialized OplogEntry
 };
 
+// Documents that were read together. They stay in the cache meanwhile, so none is copied. The view must outlive this object.
+class DocumentBatch {
+ public:
+  static constexpr size_t kMost = 32;
+  virtual ~DocumentBatch() = default;
+  // Empty: only GetDocument tells whether it is missing, or cannot be read.
+  virtual std::string_view at(size_t number) const = 0;
+
+  bool has_waited = false;  // for a slow disk, one block after the other
+};
+
 // A retry record and the document to which it belongs.
 struct FoundRetry {
   CopyId copy;
@@ -146,8 +157,15 @@ class ReadView {
                                                         std::span<const int64_t> statements) const;
   virtual absl::StatusOr<std::optional<std::string>> GetDocument(CopyId copy, std::string_view shard_key,
                                                                  std::string_view id) const = 0;
-  // Whether the disk is slow, and GetDocument would wait for it. Then it is worth a Prefetch of the next documents.
-  virtual bool WouldWaitFor(CopyId /*copy*/, std::string_view /*shard_key*/, std::string_view /*id*/) const {
+  // For documents in key order, this costs two thirds of getting each one. Null: get each one.
+  virtual std::unique_ptr<DocumentBatch> GetDocuments(CopyId /*copy*/,
+                                                      std::span<const DocumentName> /*documents*/) const {
+    return nullptr;
+  }
+  // Whether the disk is slow, and GetDocument would wait for it. Then it is worth a Prefetch of the next documents. If it
+  // has read the document to find that out, it sets `document`.
+  virtual bool WouldWaitFor(CopyId /*copy*/, std::string_view /*shard_key*/, std::string_view /*id*/,
+                            std::string* /*document*/) const {
     return false;
   }
   // Brings these reads into the cache, side by side. With Reach::kMemory, kAborted: one of them needs the disk.

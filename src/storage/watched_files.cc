@@ -3,6 +3,7 @@
 #include <rocksdb/file_system.h>
 
 #include <array>
+#include <span>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -17,6 +18,8 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 using rocksdb::Slice;
+
+thread_local uint64_t file_reads = 0;
 
 DiskWatch::Kind ReadOfThisThread() {
   thread_local const DiskWatch::Kind kind = [] {
@@ -37,13 +40,16 @@ class WatchedReader : public rocksdb::FSRandomAccessFileOwnerWrapper {
                 IODebugContext* debug) const override {
     constexpr size_t kLargestUsualBlock = 32 << 10;
     if (RefusedReads::AreOn()) return IOStatus::TimedOut("this thread must not wait for the disk");
+    ++file_reads;
     const DiskWatch::Operation read(watch_, ReadOfThisThread(), n <= kLargestUsualBlock);
     return FSRandomAccessFileOwnerWrapper::Read(offset, n, options, result, scratch, debug);
   }
   IOStatus MultiRead(rocksdb::FSReadRequest* requests, size_t count, const IOOptions& options,
                      IODebugContext* debug) override {
-    const DiskWatch::Operation read(watch_, ReadOfThisThread());
-    return FSRandomAccessFileOwnerWrapper::MultiRead(requests, count, options, debug);
+    // RocksDB would read them one by one too, and each tells how slow the disk is.
+    for (rocksdb::FSReadRequest& request : std::span(requests, count))
+      request.status = Read(request.offset, request.len, options, &request.result, request.scratch, debug);
+    return IOStatus::OK();
   }
   IOStatus Prefetch(uint64_t offset, size_t n, const IOOptions& options, IODebugContext* debug) override {
     if (RefusedReads::AreOn()) return IOStatus::OK();
@@ -137,6 +143,10 @@ class WatchedFileSystem : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> Watched(std::shared_ptr<rocksdb::FileSystem> target,
                                              std::shared_ptr<DiskWatch> watch) {
   return std::make_shared<WatchedFileSystem>(target, std::move(watch));
+}
+
+uint64_t FileReadsOfThisThread() {
+  return file_reads;
 }
 
 }  // namespace terrane::storage

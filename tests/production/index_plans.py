@@ -87,6 +87,32 @@ def cover_queries_with_exact_types(site: Site) -> None:
     check()
 
 
+def group_without_reading_documents(site: Site) -> None:
+    cluster, shop = two_shards(site, "visits")
+    for name in "page", "coupon":
+        shop.visits.create_index([(name, 1), ("ms", 1)])
+    shop.visits.insert_many({"_id": n, "page": f"p{n % 7}", "ms": n} | ({} if n % 100 else {"coupon": n % 3}) for n in range(8000))
+
+    def documents_read(collection: Any, field: str) -> int:
+        stages = [{"$group": {"_id": f"${field}", "ms": {"$sum": "$ms"}}}, {"$sortByCount": "$ms"}, {"$sort": {"_id": 1}}]
+        assert list(collection.aggregate(stages)) == list(collection.aggregate(stages, hint={"$natural": 1}))
+        return reads_of(shop, {"aggregate": collection.name, "pipeline": stages, "cursor": {}})[1]
+
+    for _ in range(2):
+        assert documents_read(shop.visits, "page") == 0
+        # Most entries are those of a missing field, so the shard begins again with a scan.
+        assert documents_read(shop.visits, "coupon") > 0
+        cluster.move("shop.visits")
+    # Entries have these fields in another order than documents, and only one shard must read its documents.
+    shop.visits.insert_one({"page": "p0", "ms": Int64(0), "coupon": 0})
+    same = [{"$match": {"coupon": 0}}, {"$project": {"_id": 0, "ms": 1, "coupon": 1}}, {"$group": {"_id": "$$ROOT"}}]
+    assert {tuple(group["_id"]) for group in shop.visits.aggregate(same)} == {("ms", "coupon")}
+    # The shard also begins again if the groups do not fit into one page.
+    shop.errors.create_index([("trace", 1), ("ms", 1)])
+    shop.errors.insert_many({"trace": f"{n * 7 % 5000}{'t' * 14_000}", "ms": n} for n in range(5500))
+    documents_read(shop.errors, "trace")
+
+
 def obey_min_and_max(site: Site) -> None:
     _, shop = two_shards(site, "spread")
     for items in shop.plain, shop.spread:

@@ -199,6 +199,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BudgetsFollowTheMemoryLimit": resources.budgets_follow_the_memory_limit,
     "IndexesGiveTheOrderWithoutASort": index_plans.give_the_order_without_a_sort,
     "IndexesCoverQueriesWithExactTypes": index_plans.cover_queries_with_exact_types,
+    "IndexesGroupWithoutReadingDocuments": index_plans.group_without_reading_documents,
     "IndexesObeyMinAndMax": index_plans.obey_min_and_max,
     "IndexesHoldLongValuesAndReferences": index_plans.hold_long_values_and_references,
     "OddDocumentsKeepTheirBytes": odd_documents.odd_documents_keep_their_bytes,

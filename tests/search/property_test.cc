@@ -110,6 +110,8 @@ class RandomCollection {
         if (!matches.empty() && !testing::Test::HasFailure()) CheckPages(plan, /*resumes=*/true, matches);
       }
     }
+    if (query_.needs != Query::Needs::kDocuments || !query_.fields) return;
+    for (const Part& part : layouts_.back()) CheckAnyOrder(part, matches);
   }
 
  private:
@@ -303,6 +305,26 @@ class RandomCollection {
     ADD_FAILURE() << Difference(found, expected) << (resumes ? "resumed by " : "by ") << stage.ShortDebugString();
   }
 
+  void CheckAnyOrder(const Part& part, const Matches& matches) {
+    const auto plans =
+        MakePlans({.filter = query_.filter, .in_any_order = true, .fields = query_.fields}, part.plans->schema);
+    if (plans->candidates[0].kind != Plan::Kind::kUnordered) return;
+    std::multiset<std::string> expected, found;
+    for (const auto& match : matches) {
+      const auto owns = [&](const KeyRange& range) { return range.Contains(match.first.shard_key); };
+      if (std::ranges::any_of(part.copy.source.ranges, owns)) expected.insert(*match.second);
+    }
+    const auto search = Search::Open(plans, part.copy.source);
+    for (Step step = search->Next(); step != Step::kEnd; step = search->Next()) {
+      if (step == Step::kStuck) return;
+      ASSERT_NE(step, Step::kFailed);
+      ASSERT_TRUE(step == Step::kBusy || !search->row().resumable);
+      if (step == Step::kRow) found.insert(WholeDocumentOf(search->row()));
+    }
+    tally_["unordered"] += found.empty() ? 0 : 1;
+    EXPECT_TRUE(found == expected) << "in any order: " << found.size() << " instead of " << expected.size();
+  }
+
   void CheckFirsts(size_t plan, const Matches& matches) {
     const auto firsts = [&](Texts documents) {
       std::set<std::string> seen;
@@ -378,7 +400,7 @@ void CheckCollections(uint64_t first, uint64_t usual, storage::Store* store) {
   if (seeds < usual || testing::Test::HasFailure()) return;
   for (const char* kind :
        {"count", "distinct", "union", "gather", "merge of scans", "merge of values", "sort of ties", "sort", "index",
-        "index backward", "documents", "documents backward", "stuck", "firsts", "listed", "covered"})
+        "index backward", "documents", "documents backward", "stuck", "firsts", "listed", "covered", "unordered"})
     EXPECT_GT(tally[kind], static_cast<int64_t>(seeds / 50)) << "too few plans with matches: " << kind;
 }
 

@@ -127,6 +127,25 @@ TEST_F(WorkTest, CountsAndDistinctValues) {
   Check({{R"({"tenant": {"$gt": 1}})", 3, 6, 3}}, Query::Needs::kDistinctValues, "tenant");
 }
 
+TEST_F(WorkTest, OnlyIndexesThatMayReadLessAreTried) {
+  const Schema schema = SchemaOf(
+      R"({"_id": 1})", {IndexOf(R"({"a": 1, "b": 1})"), IndexOf(R"({"a": 1, "c": 1})"), IndexOf(R"({"b": 1})")});
+  const auto tried = [&](std::string_view filter) {
+    const auto plans = MakePlans(QueryOf(filter), schema);
+    std::vector<ptrdiff_t> indexes;
+    for (const Plan& plan : plans->candidates) {
+      if (!plan.branches.empty()) indexes.push_back(plan.branches[0][0]->index - plans->schema.indexes.data());
+    }
+    std::ranges::sort(indexes);
+    return indexes;
+  };
+  using Numbers = std::vector<ptrdiff_t>;
+  EXPECT_EQ(tried(R"({"a": {"$gt": 1}})"), Numbers({0}));
+  EXPECT_EQ(tried(R"({"a": 1, "b": {"$gt": 1}})"), Numbers({0}));
+  EXPECT_EQ(tried(R"({"a": {"$gt": 1}, "b": {"$gt": 1}})"), Numbers({0, 2}));
+  EXPECT_EQ(tried(R"({"a": 1, "b": {"$gt": 1}, "c": {"$gt": 1}})"), Numbers({0, 1}));
+}
+
 TEST_F(WorkTest, FiltersWithTheShardKey) {
   Fill(R"({"tenant": 1})");
   Check({

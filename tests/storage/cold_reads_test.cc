@@ -58,11 +58,29 @@ TEST_F(ColdReadsTest, AQueryBringsAListIntoTheCache) {
   ASSERT_NO_FATAL_FAILURE(FillAndForget());
   PrefetchList list;
   for (uint64_t n = 0; n < kDocuments; n += 100) list.AddDocument(kCopy, Key(n), "id");
-  EXPECT_TRUE(View(kCopy)->WouldWaitFor(kCopy, Key(100), "id"));
+  std::string document;
+  EXPECT_TRUE(View(kCopy)->WouldWaitFor(kCopy, Key(100), "id", &document));
   EXPECT_TRUE(absl::IsAborted((*store_->View(kCopy, Reach::kMemory))->Prefetch(list)));
   ASSERT_OK(View(kCopy)->Prefetch(list));
   for (uint64_t n = 0; n < kDocuments; n += 100) EXPECT_TRUE(IsInMemory(n)) << n;
   EXPECT_FALSE(IsInMemory(50));
+  EXPECT_FALSE(View(kCopy)->WouldWaitFor(kCopy, Key(100), "id", &document));
+  EXPECT_EQ(document, Get(kCopy, 100));
+}
+
+TEST_F(ColdReadsTest, ABatchTellsWhetherItHasWaitedForASlowDisk) {
+  UseSlowDisk();
+  ASSERT_NO_FATAL_FAILURE(FillAndForget());
+  const auto view = View(kCopy);
+  const std::string first = Key(100), last = Key(900);
+  const std::vector<ReadView::DocumentName> names = {{first, "id"}, {first, "missing"}, {last, "id"}};
+  for (const bool is_cold : {true, false}) {
+    const std::unique_ptr<DocumentBatch> batch = view->GetDocuments(kCopy, names);
+    EXPECT_EQ(batch->has_waited, is_cold);
+    EXPECT_EQ(batch->at(0), Get(kCopy, 100));
+    EXPECT_EQ(batch->at(1), "");
+    EXPECT_EQ(batch->at(2), Get(kCopy, 900));
+  }
 }
 
 }  // namespace

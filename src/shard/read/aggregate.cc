@@ -92,20 +92,22 @@ class PipelinePage {
     return Check();
   }
 
-  // As search::Query::fields. A group takes its fields by their names; other steps show their order.
-  std::optional<std::vector<std::string>> FieldsToRead() const {
+  // As search::Query::fields. A group takes its fields by their names. Other steps show their order, which may be that of an
+  // index only where MongoDB would use one.
+  std::optional<std::vector<std::string>> FieldsToRead(const v1::SearchOptions& options) const {
     const document::FieldSet fields = query::FieldsNeededBy(pipeline_.steps());
     if (fields.is_all()) return std::nullopt;
     const bool only_groups =
         pipeline_.steps().size() == needs_.matches.steps + 1 && pipeline_.steps().back().name == "$group";
-    return only_groups || fields.names().size() <= 1 ? std::optional(fields.names()) : std::nullopt;
+    const bool may_reorder = only_groups || (options.in_index_order() && needs_.matches.steps > 0);
+    return may_reorder || fields.names().size() <= 1 ? std::optional(fields.names()) : std::nullopt;
   }
 
   void TellNeeds(SearchRequest* wanted) const {
     search::Query& query = wanted->query;
     query.keeps_failures = needs_.matches.has_expressions;
     query.limit = needs_.limit;
-    query.fields = FieldsToRead();
+    query.fields = FieldsToRead(*wanted->options);
     if (needs_.streams) query.page_bytes = kUsualPageBytes;
     if (!needs_.streams) wanted->most_read_bytes = INT64_MAX;  // each page sends all its groups
     const bool of_elements = needs_.ignores_order && !wanted->options->distinct().empty();
@@ -123,10 +125,23 @@ class PipelinePage {
 
   absl::Status Search(SearchRequest wanted) {
     TellNeeds(&wanted);
+    // A later page follows one that had too much to read.
+    wanted.query.in_any_order = wanted.by_copy && wanted.query.fields && !wanted.after;
+    if (wanted.query.in_any_order) {
+      TERRANE_ASSIGN_OR_RETURN(const bool has_page, TrySearch(wanted));
+      if (has_page) return absl::OkStatus();
+      wanted.query.in_any_order = false;
+    }
+    return TrySearch(std::move(wanted)).status();
+  }
+
+  // False: the matches came in any order, and were too many for one page. Their groups have given no result yet.
+  absl::StatusOr<bool> TrySearch(SearchRequest wanted) {
     const bool by_copy = wanted.by_copy;
     TERRANE_ASSIGN_OR_RETURN(const auto search, ShardSearch::Open(core_, call_, std::move(wanted)));
     std::unique_ptr<query::Run> run = NewRun(pipeline_);
-    while (true) {
+    bool overflows = false;
+    while (!overflows) {
       TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
       if (!found) break;
       if (!by_copy && search->range() != range_) {  // the results of other shards may belong in between
@@ -135,16 +150,23 @@ class PipelinePage {
       }
       TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
       if (!document.empty()) TERRANE_RETURN_IF_ERROR(AddMatch(search->plans().query.filter, document, run.get()));
-      if (result_bytes_ >= kUsualPageBytes || run->memory_bytes() >= kMostHeldBytes || !run->wants_more())
-        search->EndPage();
+      const int64_t held = run->memory_bytes();
+      if (result_bytes_ >= kUsualPageBytes || held >= kMostHeldBytes || !run->wants_more()) search->EndPage();
+      overflows = held >= 2 * kMostHeldBytes && search->is_unordered();
+    }
+    search->ReportWork(response_.mutable_work());
+    if (overflows || search->has_given_up()) {
+      response_.mutable_work()->clear_matches();
+      response_.mutable_work()->clear_indexes();
+      return false;
     }
     search->ReportRanges(response_.mutable_ranges());
-    search->ReportWork(response_.mutable_work());
     if (plans_ != nullptr) search->Explain(plans_);
     for (auto i = static_cast<int>(range_); !run->wants_more() && i < response_.ranges_size(); ++i)
       response_.mutable_ranges(i)->set_done(true);
     TERRANE_RETURN_IF_ERROR(run->Finish());
-    return Check();
+    TERRANE_RETURN_IF_ERROR(Check());
+    return true;
   }
 
   const Core& core_;

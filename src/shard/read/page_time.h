@@ -16,7 +16,9 @@ class PageTime {
   PageTime(const CallState& call, const Clock* clock) : clock_(clock) {
     const MonotonicTime now = clock->Now();
     end_ = now - Scheduler::Waited() + std::chrono::seconds(1);
-    if (call.deadline) latest_ = now + (*call.deadline - now) / 2;
+    if (!call.deadline) return;
+    latest_ = now + (*call.deadline - now) / 2;
+    halfway_ = now + (latest_ - now) / 2;
   }
 
   // Call it for each document. Returns the error of CallState::Check.
@@ -24,19 +26,28 @@ class PageTime {
     if (++visited_ % kCheckEvery != 0) return absl::OkStatus();
     absl::Status status = call.Check(*clock_);
     const MonotonicTime now = clock_->Now();
-    over_ = now - Scheduler::Waited() >= end_ || now >= latest_;
+    is_halfway_ = now >= halfway_;
+    late_ = now >= latest_;
+    over_ = late_ || now - Scheduler::Waited() >= end_;
     return status;
   }
   int64_t visited() const { return visited_; }
   // Whether the page should end with this document.
   bool over() const { return over_; }
+  // Whether half of the time that the caller waits has passed.
+  bool late() const { return late_; }
+  // Whether half of that has.
+  bool is_halfway() const { return is_halfway_; }
 
  private:
   const Clock* clock_;
   MonotonicTime end_;
   MonotonicTime latest_ = MonotonicTime::max();
+  MonotonicTime halfway_ = MonotonicTime::max();
   int64_t visited_ = 0;
   bool over_ = false;
+  bool late_ = false;
+  bool is_halfway_ = false;
 };
 
 }  // namespace terrane::shard

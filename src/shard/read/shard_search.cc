@@ -152,6 +152,8 @@ void ShardSearch::OpenCopy(Copy* copy) {
 absl::Status ShardSearch::Hold(Copy* copy) {
   if (copy->search == nullptr) OpenCopy(copy);
   TERRANE_ASSIGN_OR_RETURN(copy->held, Take(*copy->owned));
+  // If the next copy gave up, the work on this one would be lost too.
+  if (copy->held == search::Step::kEnd && time_.is_halfway() && is_unordered()) EndPage();
   // The next copy then works in memory that is still in the processor's cache.
   if (copy->held == search::Step::kEnd && copy != &copies_.front() && !request_.options->explain()) {
     copy->search->AddWork(&work_);
@@ -170,6 +172,10 @@ absl::StatusOr<std::string_view> ShardSearch::Document() {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search::DocumentOf(*match_));
   if (match_->document.empty()) read_bytes_ += std::ssize(document);
   return document;
+}
+
+bool ShardSearch::is_unordered() const {
+  return copies_[copy_of_[range()]].plans->candidates.front().kind == search::Plan::Kind::kUnordered;
 }
 
 bool ShardSearch::IsOver() const {
@@ -232,6 +238,8 @@ absl::StatusOr<bool> ShardSearch::NextByKey() {
     if (ends_here && absl::IsInvalidArgument(held)) return false;  // as in NextSorted
     TERRANE_RETURN_IF_ERROR(held);
     const search::Step step = copy.held.value_or(search::Step::kBusy);
+    has_given_up_ = (step == search::Step::kStuck || time_.late()) && step != search::Step::kEnd && is_unordered();
+    if (has_given_up_) return false;
     if (step == search::Step::kStuck) return Internal("no plan can continue the search");
     static constexpr search::Row kNoRow;
     const search::Row& row = step == search::Step::kEnd ? kNoRow : copy.owned->row();

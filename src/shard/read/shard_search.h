@@ -72,7 +72,12 @@ class ShardSearch {
   // Without a sort: in which of the ranges the match lies.
   size_t range() const { return visits_[visit_]; }
 
+  // Whether the page cannot end with this match, because it has come in any order (search::Query::in_any_order).
+  bool is_unordered() const;
+
   // After the page:
+  // Whether it had too much to read in any order. The caller must forget its matches, and begin again.
+  bool has_given_up() const { return has_given_up_; }
   bool done() const { return done_; }
   // Unless it is done: nothing else matches up to here. nullopt: a sort has got nowhere, or the page ends between ranges.
   const std::optional<search::Place>& reached() const { return reached_; }
@@ -137,6 +142,7 @@ class ShardSearch {
   bool has_hurried_ = false;
   bool has_order_ = true;
   bool has_order_of_index_ = true;
+  bool has_given_up_ = false;
   bool is_full_ = false;
   bool done_ = false;
 };

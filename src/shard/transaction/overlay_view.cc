@@ -57,8 +57,10 @@ class OverlaidView final : public storage::ReadView {
     if (version->empty()) return std::nullopt;
     return *version;
   }
-  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id) const override {
-    return below_->WouldWaitFor(copy, shard_key, id);
+  bool WouldWaitFor(CopyId copy, std::string_view shard_key, std::string_view id,
+                    std::string* /*document*/) const override {
+    std::string stored;  // the transaction may see another version
+    return below_->WouldWaitFor(copy, shard_key, id, &stored);
   }
   absl::Status Prefetch(const storage::PrefetchList& list) const override { return below_->Prefetch(list); }
 
