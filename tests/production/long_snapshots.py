@@ -55,6 +55,23 @@ def outlast_writes_moves_and_failovers(site: Site) -> None:
     assert not list(cluster.directory.glob("s1-a/**/scratch-*"))
 
 
+def outlast_moves_there_and_back(site: Site) -> None:
+    """Each shard then needs old versions from the other before it can pass them on."""
+    cluster = Cluster(site, "--shards", "2", "--replicas", "3", secured=False)
+    cluster.run("balancer", "off")
+    client = cluster.mongo()
+    items = client.shop.items
+    items.insert_many({"_id": number, "n": 0} for number in range(2))
+    with client.start_session() as session, session.start_transaction():
+        assert items.find_one({"_id": 0}, session=session)
+        for _ in range(12):
+            items.update_one({"_id": 1}, {"$inc": {"n": 1}})
+            cluster.move("shop.items")
+        assert items.find_one({"_id": 1}, session=session, max_time_ms=15_000)["n"] == 0
+        items.update_one({"_id": 0}, {"$inc": {"n": 1}}, session=session)
+    assert [item["n"] for item in items.find()] == [1, 12]
+
+
 def begin_on_all_shards_at_once(site: Site) -> None:
     """Also the first one, and on a shard that is added later."""
     cluster = Cluster(site, "--shards", "2", "--replicas", "1", secured=False)

@@ -121,6 +121,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LargeTransactionsSeeTheirChangesThroughMoves": large_transactions.see_their_changes_through_moves_and_failovers,
     "LargeTransactionsEndWholeWhenTheirProxyDies": large_transactions.end_whole_when_their_proxy_dies,
     "SnapshotsOutlastWritesMovesAndFailovers": long_snapshots.outlast_writes_moves_and_failovers,
+    "SnapshotsOutlastMovesThereAndBack": long_snapshots.outlast_moves_there_and_back,
     "SnapshotsBeginOnAllShardsAtOnce": long_snapshots.begin_on_all_shards_at_once,
     "EventsTellEachWriteOfATransaction": write_events.tell_each_write_of_a_transaction,
     "EventsGiveEachPlainWriteItsOwnTime": write_events.give_each_plain_write_its_own_time,

@@ -207,6 +207,21 @@ TEST_F(InheritanceTest, RecentSnapshotsShareOneTransfer) {
   for (int at = 51; at < 59; ++at) EXPECT_EQ(second.At("a", Second(at)), StrCat("before ", at + 1));
 }
 
+TEST_F(InheritanceTest, ARecentSnapshotNeedsNothingFromOwnersOfLongAgo) {
+  for (int at = 4; at <= 40; at += 4) {
+    const size_t source = at % 8 == 0 ? 1 : 0;
+    owners_.at(source).Record("a", Second(at - 1), StrCat("before ", at - 1));
+    owners_.at(1 - source).GetChunkFrom(StrCat(source), Second(at));
+  }
+  auto& [first, second] = owners_;
+  EXPECT_EQ(first.At("a", Second(38)), "later");
+  EXPECT_LE(PassOnAll(), 3 * 3);  // the last ten seconds have three moves and three changes
+  for (int at = 30; at < 40; at += 4) EXPECT_EQ(first.At("a", Second(at)), StrCat("before ", at + 1));
+  EXPECT_EQ(second.At("a", Second(26)), "later");
+  PassOnAll();
+  EXPECT_EQ(second.At("a", Second(26)), "before 27");
+}
+
 TEST_F(InheritanceTest, ASnapshotFailsWhileTheFormerOwnerDoesNotAnswer) {
   auto& [first, second] = owners_;
   first.Record("a", 10, "old");

@@ -30,6 +30,11 @@ uint64_t Arrivals::Arrival::AllAfter() const {
   return time - std::min(time, HybridSpan(kInheritedWhole));
 }
 
+bool Arrivals::Arrival::Serves(uint64_t snapshot) const {
+  if (snapshot < AllAfter()) return inherited.contains(snapshot);
+  return !inherited.empty() && *inherited.begin() <= snapshot;
+}
+
 void Arrivals::Add(CollectionId collection, const KeyRange& range, uint64_t time, std::optional<Source> source) {
   Arrival& arrival = arrivals_[collection].emplace_back();
   arrival.range = range;
@@ -67,18 +72,19 @@ Arrivals::Answer Arrivals::Ask(const Question& question, uint64_t own_horizon) {
       answer.horizon = std::max(answer.horizon, own_horizon);
       return answer;
     }
-    AskOne(&*arrival, question.time, &answer);
+    AskOne(&*arrival, question, &answer);
   }
   if (!rest.empty()) answer.horizon = std::max(answer.horizon, own_horizon);
   return answer;
 }
 
-void Arrivals::AskOne(Arrival* arrival, uint64_t snapshot, Answer* answer) {
+void Arrivals::AskOne(Arrival* arrival, const Question& question, Answer* answer) {
   answer->horizon = std::max(answer->horizon, arrival->horizon);
-  if (arrival->Serves(snapshot)) return;
+  if (arrival->Serves(question.time)) return;
   if (!arrival->source || arrival->has_failed) answer->horizon = std::max(answer->horizon, arrival->time);
   if (!arrival->source) return;
-  const uint64_t asked = std::min(snapshot, arrival->AllAfter());
+  // A later owner has added the last seconds already. If each owner did, the questions would go back over all moves.
+  const uint64_t asked = question.before == UINT64_MAX ? std::min(question.time, arrival->AllAfter()) : question.time;
   if (std::ranges::count(arrival->wanted, asked) == 0) arrival->wanted.push_back(asked);
   answer->is_wanted = true;
   answer->must_wait = answer->must_wait || !arrival->has_failed;

@@ -40,7 +40,7 @@ class Arrivals {
     CollectionId collection;
     const KeyRange& range;
     uint64_t time = 0;
-    uint64_t before = UINT64_MAX;  // later arrivals do not count
+    uint64_t before = UINT64_MAX;  // set if a later owner asks: arrivals after its own do not count
   };
   struct Answer {
     uint64_t horizon = 0;  // changes up to this time may be missing
@@ -64,9 +64,7 @@ class Arrivals {
  private:
   struct Arrival {
     uint64_t AllAfter() const;
-    bool Serves(uint64_t snapshot) const {
-      return snapshot >= AllAfter() ? !inherited.empty() : inherited.contains(snapshot);
-    }
+    bool Serves(uint64_t snapshot) const;
 
     KeyRange range;
     uint64_t time = 0;
@@ -78,7 +76,7 @@ class Arrivals {
     bool has_failed = false;
   };
 
-  static void AskOne(Arrival* arrival, uint64_t snapshot, Answer* answer);
+  static void AskOne(Arrival* arrival, const Question& question, Answer* answer);
 
   std::map<CollectionId, std::deque<Arrival>> arrivals_;  // the oldest first; none is empty
   uint64_t oldest_ = UINT64_MAX;

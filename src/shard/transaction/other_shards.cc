@@ -31,12 +31,17 @@ absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, M
   lock.unlock();
   client.tracker().SetEndpoints(endpoints);
   Response response;
+  absl::Status answer;
   const auto time = std::is_same_v<Response, v1::ChunkHistory> ? kTimeForHistory : kTimeForOtherShard;
-  TERRANE_RETURN_IF_ERROR(client.Call(
-      Clock::System()->Now() + time, [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
-        response.Clear();
-        return (v1::ShardTransactions::NewStub(channel).get()->*method)(context, request, &response);
-      }));
+  TERRANE_RETURN_IF_ERROR(client.Call(Clock::System()->Now() + time, [&](const std::shared_ptr<grpc::Channel>& channel,
+                                                                         grpc::ClientContext* context) {
+    response.Clear();
+    const grpc::Status status = (v1::ShardTransactions::NewStub(channel).get()->*method)(context, request, &response);
+    answer = rpc::FromGrpc(status);
+    // The other shard may wait for something that only the caller's thread can fetch. So this ends the attempts.
+    return rpc::ReasonOf(answer) == v1::ErrorDetail::CHUNK_MOVING ? grpc::Status::OK : status;
+  }));
+  TERRANE_RETURN_IF_ERROR(answer);
   return response;
 }
 
