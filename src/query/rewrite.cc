@@ -387,12 +387,15 @@ absl::Status MoveExpressions(int64_t now_ms, std::vector<Step>* steps) {
   return absl::OkStatus();
 }
 
-// So a $project before $count does not keep the shards from counting.
-void DropUnreadSelections(std::vector<Step>* steps) {
+// So a $project or $sort before $count does not keep the shards from counting.
+void DropUnnoticedSteps(std::vector<Step>* steps) {
   document::FieldSet later = document::FieldSet::All();
   for (auto step = steps->end(); step != steps->begin();) {
     const auto* const transform = (--step)->As<document::Transform>();
-    if (transform != nullptr && !transform->computes() && !later.is_all() && later.names().empty()) {
+    const bool selects = transform != nullptr && !transform->computes();
+    const bool sorts_for_group =
+        step->As<Sort>() != nullptr && step + 1 != steps->end() && step[1].As<Group>() != nullptr;
+    if ((selects || sorts_for_group) && !later.is_all() && later.names().empty()) {
       step = steps->erase(step);
     } else {
       later = step->Needs(std::move(later));
@@ -405,7 +408,7 @@ void DropUnreadSelections(std::vector<Step>* steps) {
 absl::Status Rewrite(int64_t now_ms, std::vector<Step>* steps) {
   TERRANE_RETURN_IF_ERROR(MoveMatches(now_ms, steps));
   TERRANE_RETURN_IF_ERROR(MoveExpressions(now_ms, steps));
-  DropUnreadSelections(steps);
+  DropUnnoticedSteps(steps);
   MoveSorts(*steps);
   for (size_t i = 0; i < steps->size(); ++i) {
     Step& step = (*steps)[i];

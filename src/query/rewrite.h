@@ -4,7 +4,7 @@
 //   $addFields, $set, $unset and $lookup. Conditions that meet at a place become one $match.
 // - They also pass renamed fields and the key of a $group, and enter a $unionWith or an unwound $lookup (passed_filter.h).
 // - Those with $expr move too, but not to where they could fail for more documents (failing_filter.h).
-// - A step that only selects fields goes if no later one reads any.
+// - A step that only selects fields goes if no later one reads any. So does a $sort before such a $group.
 // - A $sort moves before a $lookup whose array it does not read.
 // - A $sort or $lookup learns how many documents the stages after it need.
 #pragma once

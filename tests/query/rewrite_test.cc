@@ -58,6 +58,8 @@ TEST(RewriteTest, ConditionsMoveForwardWhereNothingChangesTheirFields) {
            {R"([{"$sort": {"b": 1}}, {"$match": {"$expr": {"$abs": "$a"}}}, {"$limit": 1}])",
             R"($sort {"b": 1} $match {"$expr": {"$abs": "$a"}} $limit 1)"},
            {R"([{"$project": {"a": 1}}, {"$group": {"_id": 1}}])", R"($group {"_id": 1})"},
+           {R"([{"$sort": {"a": 1}}, {"$project": {"a": 1}}, {"$group": {"_id": 1}}])", R"($group {"_id": 1})"},
+           {R"([{"$sort": {"a": 1}}, {"$group": {"_id": "$b"}}])", R"($sort {"a": 1} $group {"_id": "$b"})"},
            {R"([{"$setWindowFields": {"partitionBy": "$p", "sortBy": {"t": -1}, "output": {}}}])",
             R"($sort {"p": 1, "t": -1} $setWindowFields {"partitionBy": "$p", "sortBy": {"t": -1}, "output": {}})"},
            {R"([{"$replaceWith": "$a"}, {"$match": {"b": 1}}])", R"($replaceWith "$a" $match {"b": 1})"},
