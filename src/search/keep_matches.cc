@@ -1,10 +1,17 @@
 // Fetches documents and applies the filter, unless the entries have decided.
 #include <algorithm>
+#include <string>
 
+#include "absl/container/flat_hash_map.h"
+#include "common/strings.h"
 #include "search/operators.h"
 
 namespace terrane::search {
 namespace {
+
+// In an order by an array, a document comes up once for each element. From this size on, its place is remembered.
+constexpr size_t kLeastRememberedDocument = 1024;
+constexpr size_t kMostRememberedBytes = size_t{8} << 20;
 
 class MatchFilter final : public Operator {
  public:
@@ -29,14 +36,14 @@ class MatchFilter final : public Operator {
     shown_ = &input_->row();
     if (step != Step::kRow) return step;
     if (!exact_ || order_) {
+      if (IsKnownElsewhere()) return Step::kPassed;
       if (row().document.empty()) {
         row_ = *std::exchange(shown_, &row_);
         const absl::StatusOr<std::string_view> document = DocumentOf(row_);
         if (!document.ok()) return context_.Fail(document.status());
         row_.document = *document;
       }
-      if (!context_.Matches(row().document)) return context_.status.ok() ? Step::kPassed : Step::kFailed;
-      if (order_ && context_.plans.collation.KeyOf(*order_, row().document) != row().place.fields) return Step::kPassed;
+      if (!MatchesHere()) return context_.status.ok() ? Step::kPassed : Step::kFailed;
     }
     if (serves_values_) context_.served_value = FirstParts(row().place.fields, context_.plans.order.fields.parts(), 1);
     returned_ += row().count;
@@ -56,6 +63,26 @@ class MatchFilter final : public Operator {
   }
 
  private:
+  std::string NameOfDocument() const { return StrCat(row().place.shard_key, row().place.id); }
+
+  bool IsKnownElsewhere() const {
+    if (sort_keys_.empty()) return false;
+    const auto known = sort_keys_.find(NameOfDocument());
+    return known != sort_keys_.end() && known->second != row().place.fields;
+  }
+
+  bool MatchesHere() {
+    const bool matches = context_.Matches(row().document);
+    if (!order_) return matches;
+    std::string key = matches ? context_.plans.collation.KeyOf(*order_, row().document) : "";
+    if (matches && key == row().place.fields) return true;
+    if (row().document.size() >= kLeastRememberedDocument && remembered_bytes_ < kMostRememberedBytes) {
+      const auto& added = *sort_keys_.try_emplace(NameOfDocument(), std::move(key)).first;
+      remembered_bytes_ += sizeof(added) + added.first.size() + added.second.size();
+    }
+    return false;
+  }
+
   Context& context_;
   const std::unique_ptr<Operator> input_;
   const bool exact_;
@@ -64,6 +91,8 @@ class MatchFilter final : public Operator {
   bool serves_values_ = false;
   // Set: a document has an entry for each element, but only one place in this order.
   std::optional<document::SortOrder> order_;
+  absl::flat_hash_map<std::string, std::string> sort_keys_;  // by NameOfDocument; empty: it does not match
+  size_t remembered_bytes_ = 0;
   int64_t returned_ = 0;
 };
 

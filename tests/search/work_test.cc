@@ -116,6 +116,17 @@ TEST_F(WorkTest, Sorts) {
   });
 }
 
+TEST_F(WorkTest, ASortByALongArrayDoesNotReadItForEachElement) {
+  std::vector<std::string> series;
+  for (int n = 0; n < 2000; ++n) {
+    document::ArrayBuilder values;
+    for (int i = 0; i < (n < 3 ? 300 : 1); ++i) values.Add(document::Value::Int32(n < 3 ? i * 3 + n : 1000 + n));
+    series.push_back(document::Builder().Append("_id", n).Append("odd", n % 2).Append("values", values).Finish());
+  }
+  copy_ = NewCopy(&store_, SchemaOf(R"({"_id": 1})", {IndexOf(R"({"values": 1})")}), series);
+  Check({{"{}", 5, 910, 10, R"({"values": 1})", 5}, {R"({"odd": 1})", 5, 910, 15, R"({"values": 1})", 5}});
+}
+
 TEST_F(WorkTest, CountsAndDistinctValues) {
   Fill(R"({"_id": 1})");
   Check({{R"({"status": "paid"})", 500, 500, 0},
