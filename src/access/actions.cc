@@ -45,6 +45,11 @@ constexpr auto kActionNames = std::to_array<std::pair<std::string_view, Actions>
     {"splitChunk", action::kSplitChunk},
     {"moveChunk", action::kMoveChunk},
     {"moveCollection", action::kMoveCollection},
+    {"refineCollectionShardKey", action::kRefineShardKey},
+    {"unshardCollection", action::kUnshardCollection},
+    {"analyzeShardKey", action::kAnalyzeShardKey},
+    {"splitVector", action::kSplitVector},
+    {"clearJumboFlag", action::kClearJumboFlag},
     {"setUserWriteBlockMode", action::kBlockWrites},
     {"serverStatus", action::kServerStatus},
     {"listDatabases", action::kListDatabases},
@@ -70,21 +75,21 @@ constexpr auto kActionNames = std::to_array<std::pair<std::string_view, Actions>
 
 // Roles of a dump may have these.
 constexpr std::string_view kIdleActions =
-    " allCollectionStats analyze analyzeShardKey appendOplogNote applicationMessage applyOps auditConfigure "
+    " allCollectionStats analyze appendOplogNote applicationMessage applyOps auditConfigure "
     "authSchemaUpgrade bypassDefaultMaxTimeMS bypassWriteBlockingMode changeCustomData changeOwnCustomData "
     "changeOwnPassword checkFreeMonitoringStatus checkMetadataConsistency cleanupOrphaned "
-    "cleanupStructuredEncryptionData clearJumboFlag compactStructuredEncryptionData configureQueryAnalyzer "
+    "cleanupStructuredEncryptionData compactStructuredEncryptionData configureQueryAnalyzer "
     "connPoolStats connPoolSync convertToCapped cpuProfiler createSearchIndexes dbCheck dbHash dropConnections "
     "dropSearchIndex exportCollection flushRouterConfig forceUUID fsync getChangeStreamState getClusterParameter "
     "getDatabaseVersion getDefaultRWConcern getParameter getShardMap getShardVersion impersonate importCollection "
     "internal invalidateUserCache issueDirectShardOperations killCursors listCachedAndActiveUsers "
     "listClusterCatalog listSampledQueries listSearchIndexes listSessions logRotate netstat oidReset oidcListKeys "
     "oidcRefreshKeys operationMetrics planCacheIndexFilter planCacheRead planCacheWrite "
-    "queryStatsRead queryStatsReadTransformed reIndex refineCollectionShardKey replSetGetConfig replSetResizeOplog "
+    "queryStatsRead queryStatsReadTransformed reIndex replSetGetConfig replSetResizeOplog "
     "resync rotateCertificates runTenantMigration setAuthenticationRestriction setChangeStreamState "
-    "setDefaultRWConcern setFreeMonitoring setParameter shardedDataDistribution shardingState shutdown splitVector "
+    "setDefaultRWConcern setFreeMonitoring setParameter shardedDataDistribution shardingState shutdown "
     "storageDetails top touch trafficRecord transitionFromDedicatedConfigServer transitionToDedicatedConfigServer "
-    "unlock unshardCollection updateSearchIndex useTenant useUUID ";
+    "unlock updateSearchIndex useTenant useUUID ";
 
 }  // namespace
 

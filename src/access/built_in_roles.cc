@@ -12,13 +12,15 @@ constexpr Actions kReads = kFind | kChangeStream | kLooks | kIndexStats;
 constexpr Actions kShapes = kCreateCollection | kDropCollection | kDropDatabase | kRenameCollection | kCollMod |
                             kCreateIndex | kDropIndex | kBypassValidation;
 constexpr Actions kMaintains = kValidate | kCompact | kEnableProfiler;
-constexpr Actions kShards = kEnableSharding | kReshardCollection | kSplitChunk;
+constexpr Actions kShards = kEnableSharding | kReshardCollection | kRefineShardKey | kUnshardCollection |
+                            kAnalyzeShardKey | kSplitChunk | kSplitVector;
 constexpr Actions kManagesUsers = kCreateUser | kDropUser | kChangePassword | kViewUser | kCreateRole | kDropRole |
                                   kGrantRole | kRevokeRole | kViewRole;
 constexpr Actions kSeesCluster =
     kServerStatus | kListDatabases | kListShards | kHostInfo | kGetCmdLineOpts | kReplSetGetStatus | kGetLog;
 constexpr Actions kMonitorsData = kCollStats | kDbStats | kIndexStats;
-constexpr Actions kPlacesData = kShards | kMoveChunk | kMoveCollection;
+constexpr Actions kPlacesData = kShards | kMoveChunk | kMoveCollection | kClearJumboFlag;
+constexpr Actions kSteersBalancer = kReads | kInsert | kUpdate;
 constexpr Actions kManagesCluster = kListShards | kReplSetGetStatus | kAddShard | kRemoveShard | kConfigureReplicas |
                                     kStepDown | kSetSetting | kFinishUpgrade | kBlockQueries;
 constexpr Actions kManagesHosts = kKillOp | kKillAnyCursor | kKillAnySession | kCompact;
@@ -35,10 +37,10 @@ constexpr auto kBuiltInRoles = std::to_array<BuiltInRole>({
     {"dbAdmin", kNamed, "dbAdmin", "dbAdminAnyDatabase", kLooks | kShapes | kMaintains, kListDatabases},
     {"userAdmin", kNamed, "userAdmin", "userAdminAnyDatabase", kManagesUsers, kListDatabases},
     {"clusterMonitor", kNamed, "", "clusterMonitor", kMonitorsData, kSeesCluster | kInprog, kReads},
-    {"clusterManager", kNamed, "", "clusterManager", kPlacesData, kManagesCluster, kReads},
+    {"clusterManager", kNamed, "", "clusterManager", kPlacesData, kManagesCluster, kSteersBalancer},
     {"hostManager", kNamed, "", "hostManager", 0, kManagesHosts},
     {"clusterAdmin", kNamed, "", "clusterAdmin", kMonitorsData | kPlacesData | kDropDatabase,
-     kSeesCluster | kInprog | kManagesCluster | kManagesHosts, kReads},
+     kSeesCluster | kInprog | kManagesCluster | kManagesHosts, kSteersBalancer},
     {"backup", kNamed, "", "backup",
      kFind | kChangeStream | kListCollections | kListIndexes | kCollStats | kViewUser | kViewRole,
      kServerStatus | kListDatabases | kListShards | kBackUp},

@@ -4,6 +4,7 @@
 #include "mongo/commands.h"
 #include "mongo/expression_errors.h"
 #include "mongo/reading.h"
+#include "mongo/sharding/config_writes.h"
 #include "mongo/writing.h"
 
 namespace terrane::mongo {
@@ -139,7 +140,8 @@ Task BulkWrite(Command& command) {
     command.collection = run.collection;
     WriteTally tally(run.collection, ordered);
     tally.KeepOutcomes(run.writes.statements.size());
-    TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, run.writes, &tally));
+    const auto write = ShowsCluster(command) ? WriteConfig : RunWrites;
+    TERRANE_CO_RETURN_IF_ERROR(co_await write(command, run.writes, &tally));
     answer.Add(run, tally);
     if (tally.stopped() && command.transaction != nullptr) command.transaction->Fail(tally.first_error());
     if (tally.stopped()) break;

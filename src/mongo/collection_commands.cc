@@ -7,6 +7,7 @@
 #include "mongo/index_specs.h"
 #include "mongo/local_pipeline.h"
 #include "mongo/reading.h"
+#include "mongo/sharding/config_writes.h"
 
 namespace terrane::mongo {
 namespace {
@@ -21,8 +22,9 @@ std::string_view TypeOfCollection(const v1::CollectionOptions& options) {
 Task Drop(Command& command) {
   command.ReadCollection();
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
+  if (ShowsCluster(command)) co_return RefuseConfigWrite(command);
   std::vector<v1::Index> indexes;
-  absl::Status status = co_await FetchIndexes(command, &indexes);
+  absl::Status status = co_await FetchListedIndexes(command, &indexes);
   if (CodeOf(status) == Code::kCommandNotSupportedOnView) status = absl::OkStatus();
   v1::DropCollectionRequest request;
   v1::DropCollectionResponse response;
@@ -47,6 +49,7 @@ Task DropDatabase(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   const std::vector<std::string> names = command.shared.proxy.routes->Get()->CollectionNames(command.request.database);
+  if (names.empty() && IsConfig(command.request.database)) co_return RefuseConfigWrite(command);
   for (const std::string& name : names) {
     v1::DropCollectionRequest request;
     v1::DropCollectionResponse response;

@@ -37,6 +37,8 @@ Task ListCollections(Command& command);
 Task CreateIndexes(Command& command);
 Task ListIndexes(Command& command);
 Task DropIndexes(Command& command);
+// For command.collection, which exists. Ends when the index is ready, and leaves the answer as it is.
+Task BuildIndex(Command& command, const v1::Index& index);
 
 // size_commands.cc
 Task ListDatabases(Command& command);
@@ -44,17 +46,45 @@ Task DbStats(Command& command);
 Task CollStats(Command& command);
 Task Compact(Command& command);
 
-// sharding_commands.cc
+// sharding/key_commands.cc
 Task ShardCollection(Command& command);
 Task ReshardCollection(Command& command);
 Task AbortReshardCollection(Command& command);
+Task RefineCollectionShardKey(Command& command);
+
+// sharding/chunk_commands.cc
 Task Split(Command& command);
 Task MoveChunk(Command& command);
+Task MoveRange(Command& command);
+Task MergeChunks(Command& command);
+Task MergeAllChunksOnShard(Command& command);
+Task ClearJumboFlag(Command& command);
+
+// sharding/unsharded_commands.cc
 Task MoveCollection(Command& command);
+Task UnshardCollection(Command& command);
+Task AbortMoveOrUnshard(Command& command);
+Task MovePrimary(Command& command);
+Task EnableSharding(Command& command);
+
+// sharding/shard_commands.cc
 Task ListShards(Command& command);
-absl::Status EnableSharding(Command& command);
+Task AddShard(Command& command);
+Task RemoveShard(Command& command);
+
+// sharding/zone_commands.cc
+Task ChangeZonesOfShard(Command& command);
+Task UpdateZoneKeyRange(Command& command);
+
+// sharding/balancer_commands.cc
 Task BalancerStatus(Command& command);
 Task SwitchBalancer(Command& command);
+Task ConfigureCollectionBalancing(Command& command);
+Task BalancerCollectionStatus(Command& command);
+
+// sharding/analyze_key_command.cc, sharding/split_vector_command.cc
+Task AnalyzeShardKey(Command& command);
+Task SplitVector(Command& command);
 
 // session_commands.cc
 absl::Status WhatsMyUri(Command& command);

@@ -1,11 +1,12 @@
 #include "mongo/config_collections.h"
 
-#include <map>
-
 #include "absl/strings/str_join.h"
 #include "document/bytes.h"
 #include "mongo/admin.h"
 #include "mongo/chunk_bounds.h"
+#include "mongo/sharding/balancer_documents.h"
+#include "mongo/sharding/layout.h"
+#include "mongo/sharding/zones.h"
 #include "mongo/versions.h"
 #include "proxy/schema_bson.h"
 
@@ -35,7 +36,8 @@ Task ReadEndedMoves(Command& command, const routing::ChunkMap& map, Documents* d
   for (const v1::Migration& move : response.migrations()) {
     const routing::CollectionRoutes* collection = map.FindCollection(CollectionId(move.collection_id()));
     const bool done = move.stage() == v1::Migration::DONE;
-    if (collection == nullptr || move.fold() != 0 || (!done && move.stage() != v1::Migration::ABORTED)) continue;
+    if (collection == nullptr || collection->spread || map.FindCollection(collection->name) == nullptr) continue;
+    if (move.fold() != 0 || (!done && move.stage() != v1::Migration::ABORTED)) continue;
     Builder details =
         Object("from", move.source()).Append("to", move.target()).Append("note", done ? "success" : "aborted");
     if (!done) details.Append("errmsg", move.reason());
@@ -46,26 +48,42 @@ Task ReadEndedMoves(Command& command, const routing::ChunkMap& map, Documents* d
   co_return absl::OkStatus();
 }
 
-void ReadShards(const routing::ChunkMap& map, Documents* documents) {
-  for (const auto& [name, shard] : map.shards()) {
-    documents->push_back(Object("_id", name)
-                             .Append("host", StrCat(name, "/", absl::StrJoin(shard.replicas, ",")))
-                             .Append("state", 1)
-                             .Finish());
+Task ReadShards(Command& command, Documents* documents) {
+  v1::ListShardsResponse response;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchShards(command, &response));
+  for (const v1::Shard& shard : response.shards()) {
+    std::vector<std::string> hosts;
+    for (const v1::ShardReplica& replica : shard.replicas()) hosts.push_back(replica.endpoint());
+    Builder entry = Object("_id", shard.name())
+                        .Append("host", StrCat(shard.name(), "/", absl::StrJoin(hosts, ",")))
+                        .Append("state", 1);
+    ArrayBuilder tags;
+    for (const std::string& tag : shard.tags()) tags.Add(tag);
+    if (tags.size() > 0) entry.Append("tags", tags);
+    if (shard.has_drain()) entry.Append("draining", true);
+    documents->push_back(entry.Finish());
   }
+  co_return absl::OkStatus();
 }
 
-// The primary shard of a database is one with an unsharded collection, if there is any.
-void ReadDatabases(const routing::ChunkMap& map, Documents* documents) {
-  std::map<std::string, std::string> primaries;
-  for (const std::string& name : map.CollectionNames()) {
-    const routing::CollectionRoutes& collection = *map.FindCollection(name);
-    const routing::ChunkRoute* first = map.Find(collection.id, "");
-    std::string& primary = primaries[std::string(DatabaseOf(name))];
-    if (first != nullptr && (primary.empty() || collection.unsharded)) primary = first->shard;
+Task ReadFromRecords(Command& command, Documents* documents) {
+  v1::ListCollectionsResponse records;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchRecords(command, "", &records));
+  for (const v1::CollectionInfo& info : records.collections()) {
+    const v1::Collection& record = info.collection();
+    if (command.collection == "config.collections") {
+      if (!LooksUnsharded(record) && record.state() == v1::Collection::READY)
+        documents->push_back(CollectionDocument(record));
+      continue;
+    }
+    TERRANE_CO_ASSIGN_OR_RETURN(const ZoneRanges ranges, ZoneRangesOf(record));
+    for (const ZoneRange& range : ranges) {
+      Builder tag = Object("_id", Object("ns", record.name()).AppendDocument("min", range.min));
+      tag.Append("ns", record.name()).AppendDocument("min", range.min).AppendDocument("max", range.max);
+      documents->push_back(tag.Append("tag", range.zone).Finish());
+    }
   }
-  for (const auto& [name, primary] : primaries)
-    documents->push_back(Object("_id", name).Append("primary", primary).Finish());
+  co_return absl::OkStatus();
 }
 
 absl::Status ReadChunks(const routing::ChunkMap& map, const routing::CollectionRoutes& collection,
@@ -85,41 +103,31 @@ absl::Status ReadChunks(const routing::ChunkMap& map, const routing::CollectionR
 }
 
 absl::Status ReadFromRoutes(std::string_view wanted, const routing::ChunkMap& map, Documents* documents) {
-  if (wanted == "config.shards") ReadShards(map, documents);
-  if (wanted == "config.databases") ReadDatabases(map, documents);
+  if (wanted == "config.databases") {
+    for (const auto& [name, primary] : PrimaryShards(map))
+      documents->push_back(Object("_id", name).Append("primary", primary).Finish());
+  }
+  if (wanted != "config.chunks") return absl::OkStatus();
   for (const std::string& name : map.CollectionNames()) {
     const routing::CollectionRoutes& collection = *map.FindCollection(name);
-    if (collection.unsharded) continue;
-    if (wanted == "config.chunks") TERRANE_RETURN_IF_ERROR(ReadChunks(map, collection, documents));
-    if (wanted != "config.collections") continue;
-    Builder entry =
-        Object("_id", name).Append("uuid", proxy::UuidOf(collection.id)).AppendDocument("key", collection.shard_key);
-    // Tools look for the chunks by `uuid` if there is a timestamp.
-    entry.Append("timestamp", Value::Timestamp(static_cast<uint32_t>(collection.epoch), 0));
-    documents->push_back(entry.Append("unique", false).Append("noBalance", false).Finish());
+    if (!collection.looks_unsharded()) TERRANE_RETURN_IF_ERROR(ReadChunks(map, collection, documents));
   }
   return absl::OkStatus();
 }
 
 }  // namespace
 
-Task ReadBalancerSwitch(Command& command, bool* on) {
-  v1::ListSettingsRequest request;
-  v1::ListSettingsResponse response;
-  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
-  const auto setting = response.settings().find(kBalancerSwitch);
-  *on = setting != response.settings().end() && setting->second == "on";
-  co_return absl::OkStatus();
-}
-
 Task ReadConfig(Command& command, Documents* documents) {
   if (command.collection == "config.settings") {
-    bool on = false;
-    TERRANE_CO_RETURN_IF_ERROR(co_await ReadBalancerSwitch(command, &on));
-    documents->push_back(Object("_id", "balancer").Append("stopped", !on).Append("mode", on ? "full" : "off").Finish());
-    documents->push_back(Object("_id", "autosplit").Append("enabled", on).Finish());
+    v1::ListSettingsRequest request;
+    v1::ListSettingsResponse settings;
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &settings));
+    *documents = SettingDocuments(settings);
     co_return absl::OkStatus();
   }
+  if (command.collection == "config.shards") co_return co_await ReadShards(command, documents);
+  if (command.collection == "config.collections" || command.collection == "config.tags")
+    co_return co_await ReadFromRecords(command, documents);
   if (command.collection == "config.version" || command.collection == "config.mongos")
     co_return co_await ReadFromStatus(command, documents);
   const std::shared_ptr<const routing::ChunkMap> map = command.shared.proxy.routes->Get();

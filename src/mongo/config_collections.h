@@ -1,5 +1,5 @@
 // The database `config`, in which mongosh and other tools look for the layout of a sharded cluster. Its documents are
-// made for each read: version, shards, mongos, databases, collections, chunks, settings and changelog.
+// made for each read: version, shards, mongos, databases, collections, chunks, tags, settings and changelog.
 #pragma once
 
 #include <string_view>
@@ -18,8 +18,5 @@ inline bool IsConfig(std::string_view collection) {
 
 // All documents of command.collection. Refresh the routes before; a search for a missing collection does that.
 Task ReadConfig(Command& command, Documents* documents);
-
-inline constexpr char kBalancerSwitch[] = "balancer.enabled";
-Task ReadBalancerSwitch(Command& command, bool* on);
 
 }  // namespace terrane::mongo

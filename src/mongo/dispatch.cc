@@ -74,13 +74,31 @@ constexpr KnownCommand kKnownCommands[] = {
     {"validate", Validate, OnCollection(action::kValidate), kReads},
     {"dataSize", DataSize, OnNamed(action::kFind), kReads},
     {"filemd5", FileMd5, kUser, kReads},  // it checks the right to read the chunks
-    {"enableSharding", AtOnce<EnableSharding>, OnNamed(action::kEnableSharding)},
+    {"enableSharding", EnableSharding, OnNamed(action::kEnableSharding)},
     {"shardCollection", ShardCollection, OnNamed(action::kEnableSharding)},
     {"reshardCollection", ReshardCollection, OnNamed(action::kReshardCollection)},
     {"abortReshardCollection", AbortReshardCollection, OnNamed(action::kReshardCollection)},
     {"split", Split, OnNamed(action::kSplitChunk)},
     {"moveChunk", MoveChunk, OnNamed(action::kMoveChunk)},
     {"moveCollection", MoveCollection, OnNamed(action::kMoveCollection)},
+    {"abortMoveCollection", AbortMoveOrUnshard, OnNamed(action::kMoveCollection)},
+    {"unshardCollection", UnshardCollection, OnNamed(action::kUnshardCollection)},
+    {"abortUnshardCollection", AbortMoveOrUnshard, OnNamed(action::kUnshardCollection)},
+    {"refineCollectionShardKey", RefineCollectionShardKey, OnNamed(action::kRefineShardKey)},
+    {"analyzeShardKey", AnalyzeShardKey, OnNamed(action::kAnalyzeShardKey), kReads},
+    {"splitVector", SplitVector, OnNamed(action::kSplitVector), kReads},
+    {"moveRange", MoveRange, OnNamed(action::kMoveChunk)},
+    {"movePrimary", MovePrimary, OnNamed(action::kMoveChunk)},
+    {"mergeChunks", MergeChunks, OnNamed(action::kSplitChunk)},
+    {"mergeAllChunksOnShard", MergeAllChunksOnShard, OnNamed(action::kSplitChunk)},
+    {"clearJumboFlag", ClearJumboFlag, OnNamed(action::kClearJumboFlag)},
+    {"configureCollectionBalancing", ConfigureCollectionBalancing, OnNamed(action::kMoveChunk)},
+    {"balancerCollectionStatus", BalancerCollectionStatus, OnNamed(action::kEnableSharding)},
+    {"addShardToZone", ChangeZonesOfShard, OnCluster(action::kEnableSharding)},
+    {"removeShardFromZone", ChangeZonesOfShard, OnCluster(action::kEnableSharding)},
+    {"updateZoneKeyRange", UpdateZoneKeyRange, OnCluster(action::kEnableSharding)},
+    {"addShard", AddShard, OnCluster(action::kAddShard)},
+    {"removeShard", RemoveShard, OnCluster(action::kRemoveShard)},
     {"listShards", ListShards, OnCluster(action::kListShards)},
     {"balancerStatus", BalancerStatus, OnCluster(action::kServerStatus | action::kListShards)},
     {"balancerStart", SwitchBalancer, OnCluster(action::kSetSetting)},
@@ -132,9 +150,16 @@ constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
 
 // MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {
-    "addShard",    "convertToCapped", "createSearchIndexes", "fsync",        "mapReduce", "mergeChunks",
-    "movePrimary", "moveRange",       "removeShard",         "setParameter", "top",       "dbHash"};
+constexpr std::string_view kMissingCommands[] = {"commitReshardCollection",
+                                                 "configureQueryAnalyzer",
+                                                 "convertToCapped",
+                                                 "createSearchIndexes",
+                                                 "dbHash",
+                                                 "fsync",
+                                                 "mapReduce",
+                                                 "setAllowMigrations",
+                                                 "setParameter",
+                                                 "top"};
 
 const KnownCommand* LookUp(std::string_view name) {
   for (const KnownCommand& known : kKnownCommands) {

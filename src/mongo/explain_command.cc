@@ -96,7 +96,7 @@ Task Explain(Command& command) {
   if (!filter.ok()) co_return filter.status();
   TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
   if (request.has_find()) {
-    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForBounds(command, request.mutable_find()));
+    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForHint(command, request.mutable_find()));
     TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, request.mutable_find()->mutable_sort()));
   }
   ExplainedRun run{command.collection, *filter};

@@ -1,9 +1,13 @@
 #include "mongo/find_options.h"
 
+#include <algorithm>
+
 #include "common/feature_level.h"
 #include "document/search/ranked_filter.h"
 #include "mongo/admin.h"
-#include "mongo/chunk_bounds.h"
+#include "mongo/index_specs.h"
+#include "mongo/sharding/key_index.h"
+#include "mongo/sharding/layout.h"
 #include "proxy/read/find_stream.h"
 #include "routing/range_proto.h"
 
@@ -32,15 +36,16 @@ void ReadBounds(const Command& command, Arguments& arguments, v1::SearchOptions*
     arguments.Fail(Error(Code::kNotImplemented, "min and max need `terrane upgrade finish`"));
 }
 
-bool IsShardKey(const document::ShardKeyPattern& pattern, std::string_view key) {
-  size_t fields = 0;
-  for (const Field& field : Fields(key)) {
-    const Value kind = fields == 0 && pattern.hashed() ? Value::String("hashed") : Value::Int32(1);
-    if (fields == pattern.paths().size() || field.name != pattern.paths()[fields++] ||
-        !document::Equal(field.value, kind))
-      return false;
-  }
-  return fields == pattern.paths().size();
+// The shards know no index by the name of the shard key.
+void ResolveNameOfShardKey(const proxy::OpenCollection& collection, v1::FindRequest* find) {
+  if (collection.definitions != nullptr &&
+      std::ranges::count(*collection.definitions, find->hint(), &v1::Index::name) > 0)
+    return;
+  std::string key = KeyPrefixNamed(collection.pattern.spec(), find->hint());
+  if (key.empty()) return;
+  find->clear_hint();
+  find->mutable_search()->clear_hint_name();
+  find->mutable_search()->set_hint_key(std::move(key));
 }
 
 }  // namespace
@@ -90,21 +95,18 @@ void ReadFindOptions(const Command& command, Arguments& arguments, v1::FindReque
   find->set_limit(arguments.Count("limit").value_or(0));
 }
 
-Task OpenForBounds(Command& command, v1::FindRequest* find) {
+Task OpenForHint(Command& command, v1::FindRequest* find) {
   v1::SearchOptions& search = *find->mutable_search();
-  if (search.hint_key().empty() || (search.min().empty() && search.max().empty())) co_return absl::OkStatus();
+  const bool has_bounds = !search.min().empty() || !search.max().empty();
+  if (find->hint().empty() && (search.hint_key().empty() || !has_bounds)) co_return absl::OkStatus();
   std::shared_ptr<const proxy::OpenCollection> collection;
   const absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
   if (!status.ok()) co_return IsMissingCollection(status) ? absl::OkStatus() : status;
-  if (collection->unsharded || !IsShardKey(collection->pattern, search.hint_key())) co_return absl::OkStatus();
-  KeyRange keys;
-  if (!search.min().empty()) {
-    TERRANE_CO_ASSIGN_OR_RETURN(keys.min, ReadBound(collection->pattern, search.min()));
-  }
-  if (!search.max().empty() && FirstField(search.max()).value.type() != Type::kMaxKey) {
-    TERRANE_CO_ASSIGN_OR_RETURN(keys.max, ReadBound(collection->pattern, search.max()));
-  }
-  if (keys.Empty()) co_return Error(Code::kBadValue, "max must come after min in the hinted index");
+  if (collection->looks_unsharded()) co_return absl::OkStatus();
+  ResolveNameOfShardKey(*collection, find);
+  if (!has_bounds || search.hint_key().empty() || !SameKey(collection->pattern.spec(), search.hint_key()))
+    co_return absl::OkStatus();
+  TERRANE_CO_ASSIGN_OR_RETURN(const KeyRange keys, ReadKeyRange(collection->pattern, search.min(), search.max()));
   routing::ToProto(keys, search.mutable_keys());
   search.clear_min();
   search.clear_max();

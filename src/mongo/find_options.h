@@ -20,8 +20,8 @@ v1::SearchOptions ReadHint(Arguments& arguments);
 v1::SearchOptions ReadSearchOptions(const Command& command, Arguments& arguments);
 // The same for the command find, which refuses an unknown name. Also reads sort, skip, limit, min and max.
 void ReadFindOptions(const Command& command, Arguments& arguments, v1::FindRequest* find);
-// Then: if the hint of `min` and `max` names the shard key, makes them a range of keys.
-Task OpenForBounds(Command& command, v1::FindRequest* find);
+// Then: resolves a hint that names the shard key, and makes its `min` and `max` a range of keys.
+Task OpenForHint(Command& command, v1::FindRequest* find);
 // Skip and limit of the command count.
 void ReadCountOptions(Arguments& arguments, v1::FindRequest* find);
 

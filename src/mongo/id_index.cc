@@ -48,14 +48,14 @@ bool CannotHaveIdIndex(const absl::Status& status) {
 }
 
 bool NeedsIdIndex(const proxy::OpenCollection& collection) {
-  return !collection.unsharded && (!collection.collation.is_simple() || collection.pattern.hashed() ||
-                                   collection.pattern.paths().front() != "_id");
+  return !collection.collation.is_simple() || collection.pattern.hashed() ||
+         collection.pattern.paths().front() != "_id";
 }
 
 Task CreateOrDropIdIndex(Command& command, bool waits) {
   std::shared_ptr<const proxy::OpenCollection> collection;
   TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kFail, &collection));
-  if (collection->unsharded) co_return absl::OkStatus();
+  if (collection->looks_unsharded()) co_return absl::OkStatus();
   const bool is_needed = NeedsIdIndex(*collection);
   IdIndexState state;
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchIdIndex(command, &state));

@@ -28,8 +28,9 @@ const v1::Index* IndexNamed(const Indexes& indexes, std::string_view name) {
 }
 
 // MongoDB counts no index on `_id` where the documents are in its order, or have none.
-int32_t CountOfIndexes(const Indexes& indexes, const v1::CollectionOptions& options) {
-  return static_cast<int32_t>(indexes.size()) - (document::HasKind(options) ? 1 : 0);
+int32_t CountOfIndexes(const Command& command, const Indexes& indexes, const v1::CollectionOptions& options) {
+  return static_cast<int32_t>(indexes.size()) + (ListedKeyIndex(command, indexes) ? 1 : 0) -
+         (document::HasKind(options) ? 1 : 0);
 }
 
 // Tools repeat the index that a clustered collection lists. It cannot be added to another one.
@@ -117,7 +118,7 @@ absl::StatusOr<bool> AreBuilt(const Indexes& present, const Indexes& wanted) {
     if (now == nullptr)
       return Error(Code::kIndexBuildAborted, "index ", index.name(), " was dropped while it was built");
     if (HasFailed(*now)) return WhyFailed(*now);
-    all = all && now->state() == v1::Index::READY;
+    all = all && now->state() == v1::Index::READY && !IsBecomingGlobal(*now);
   }
   return all;
 }
@@ -160,7 +161,7 @@ Task CheckInTransaction(Command& command, const Indexes& present, const Indexes&
 }
 
 // Builds all indexes or none.
-Task BuildIndexes(Command& command, Indexes& present, const Indexes& asked) {
+Task BuildIndexes(Command& command, Indexes& present, const Indexes& asked, Builder* reply) {
   Indexes wanted = asked;
   const std::vector<std::string> failed = FailedAttempts(present, wanted);
   TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, failed));
@@ -174,11 +175,28 @@ Task BuildIndexes(Command& command, Indexes& present, const Indexes& asked) {
     if (!IsRetryable(CodeOf(status)) && !dropped) TERRANE_CO_RETURN_IF_ERROR(co_await DropNamed(command, added));
     co_return status;
   }
-  const int32_t before = CountOfIndexes(present, *KnownOptions(command));
-  command.reply.Append("numIndexesBefore", before)
-      .Append("numIndexesAfter", before + static_cast<int32_t>(added.size()));
-  if (added.empty()) command.reply.Append("note", "all indexes already exist");
+  reply->Append("numIndexesBefore", CountOfIndexes(command, present, *KnownOptions(command)));
+  for (const v1::Index& index : wanted) {
+    if (IndexNamed(present, index.name()) == nullptr) present.push_back(index);
+  }
+  reply->Append("numIndexesAfter", CountOfIndexes(command, present, *KnownOptions(command)));
+  if (added.empty()) reply->Append("note", "all indexes already exist");
   co_return status;
+}
+
+// It is an index of its own only where equal ids can lie on different shards.
+Task CheckUniqueId(Command& command, const v1::Index& index) {
+  if (!index.unique() || index.key() != IdIndex().key()) co_return absl::OkStatus();
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  const auto map = command.shared.proxy.routes->Get();
+  if (const routing::CollectionRoutes* const routes = map->FindCollection(command.collection)) {
+    if (routes->indexes != nullptr && IndexNamed(*routes->indexes, index.name()) != nullptr) co_return absl::OkStatus();
+    for (const Field& field : Fields(routes->shard_key)) {
+      if (field.name != "_id" && !routes->looks_unsharded()) co_return absl::OkStatus();
+    }
+  }
+  co_return Error(Code::kCannotCreateIndex,
+                  "the option unique is not valid for an _id index, unless the shard key has other fields");
 }
 
 // `chosen` is a name, a key, "*" or an array of names.
@@ -218,6 +236,7 @@ Task CreateIndexes(Command& command) {
   for (const std::string_view spec : specs) {
     absl::StatusOr<v1::Index> index = ReadSpec(spec, lenient);
     if (!index.ok()) co_return index.status();
+    TERRANE_CO_RETURN_IF_ERROR(co_await CheckUniqueId(command, *index));
     wanted.push_back(*std::move(index));
   }
   // Another client may drop the collection, and begin to create it again, before the indexes are registered.
@@ -231,11 +250,19 @@ Task CreateIndexes(Command& command) {
     if (status.ok()) status = CheckClustered(command, specs);
     if (status.ok() && command.transaction != nullptr) status = co_await CheckInTransaction(command, present, wanted);
     if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
-    if (status.ok()) status = co_await BuildIndexes(command, present, wanted);
+    if (status.ok()) status = co_await BuildIndexes(command, present, wanted, &command.reply);
 
     if (status.ok()) command.reply.Append("createdCollectionAutomatically", is_new);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }
+}
+
+Task BuildIndex(Command& command, const v1::Index& index) {
+  Indexes present;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &present));
+  const Indexes wanted(1, index);
+  Builder counts;
+  co_return co_await BuildIndexes(command, present, wanted, &counts);
 }
 
 Task ListIndexes(Command& command) {
@@ -245,7 +272,7 @@ Task ListIndexes(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes present;
   v1::CollectionOptions kind;
-  const absl::Status status = co_await FetchIndexes(command, &present, &kind);
+  const absl::Status status = co_await FetchListedIndexes(command, &present, &kind);
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
   Documents specs;
@@ -266,8 +293,16 @@ Task DropIndexes(Command& command) {
   if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns not found ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
   std::vector<std::string> names;
-  TERRANE_CO_RETURN_IF_ERROR(ChooseIndexes(present, *command.arguments.Any("index"), &names));
-  command.reply.Append("nIndexesWas", CountOfIndexes(present, kind));
+  const ValueView chosen = *command.arguments.Any("index");
+  const absl::Status found = ChooseIndexes(present, chosen, &names);
+  if (const std::optional<v1::Index> on_key = ListedKeyIndex(command, present); on_key && !found.ok()) {
+    present.push_back(*on_key);
+    TERRANE_CO_RETURN_IF_ERROR(ChooseIndexes(present, chosen, &names));
+    co_return Error(Code::kCannotDropShardKeyIndex, "cannot drop ", on_key->name(),
+                    ", the index of the shard key; it takes no space");
+  }
+  TERRANE_CO_RETURN_IF_ERROR(found);
+  command.reply.Append("nIndexesWas", CountOfIndexes(command, present, kind));
   co_return co_await DropNamed(command, names);
 }
 

@@ -4,6 +4,7 @@
 #include "document/index/index_key.h"
 #include "mongo/admin.h"
 #include "mongo/collations.h"
+#include "mongo/sharding/key_index.h"
 
 namespace terrane::mongo {
 
@@ -71,7 +72,10 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   TERRANE_RETURN_IF_ERROR(ignore_unknown_options ? fields.status() : fields.Finish());
   if (index.key() == IdIndex().key()) {
     if (is_clustered || (!index.has_expire_after_seconds() && !index.unique())) return IdIndex(index.collation());
-    return Error(Code::kCannotCreateIndex, "the options unique and expireAfterSeconds are not valid for an _id index");
+    if (index.has_expire_after_seconds() || index.name() == IdIndex().name())
+      return Error(Code::kCannotCreateIndex,
+                   "the options unique and expireAfterSeconds are not valid for an _id index");
+    if (index.name().empty()) index.set_name("_id_1");
   }
   if (is_clustered) return Error(Code::kInvalidIndexSpecificationOption, "a clustered index has the key {_id: 1}");
   if (index.name() == "*") return Error(Code::kCannotCreateIndex, "the index name '*' is not valid");
@@ -94,6 +98,22 @@ Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes, v1::Collect
     }
   }
   if (kind != nullptr) *kind = response.kind();
+  co_return absl::OkStatus();
+}
+
+std::optional<v1::Index> ListedKeyIndex(const Command& command, const std::vector<v1::Index>& stored) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  if (routes == nullptr || routes->looks_unsharded() || !command.FollowsMongoDb()) return std::nullopt;
+  return UnstoredKeyIndex(routes->shard_key, stored, *KnownOptions(command));
+}
+
+Task FetchListedIndexes(Command& command, std::vector<v1::Index>* indexes, v1::CollectionOptions* kind) {
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, indexes, kind));
+  const bool is_known = command.shared.proxy.routes->Get()->FindCollection(command.collection) != nullptr;
+  if (!is_known) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  if (const std::optional<v1::Index> on_key = ListedKeyIndex(command, *indexes))
+    indexes->insert(indexes->begin() + 1, *on_key);
   co_return absl::OkStatus();
 }
 

@@ -1,6 +1,7 @@
 // Indexes as drivers describe them: {key, name, unique, ...}.
 #pragma once
 
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -26,5 +27,14 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
 // The indexes of command.collection in every state, beginning with IdIndex(), and without the one that a time series
 // keeps for itself. `kind`: as in ListIndexesResponse.
 Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes, v1::CollectionOptions* kind = nullptr);
+// The index on the shard key of command.collection, if drivers see it beside these (sharding/key_index.h).
+std::optional<v1::Index> ListedKeyIndex(const Command& command, const std::vector<v1::Index>& stored);
+// FetchIndexes, and that one.
+Task FetchListedIndexes(Command& command, std::vector<v1::Index>* indexes, v1::CollectionOptions* kind = nullptr);
+
+// Meanwhile the chunks of its collection cannot be split.
+inline bool IsBecomingGlobal(const v1::Index& index) {
+  return index.has_global() && index.global().stage() != v1::GlobalIndex::READY && index.state() != v1::Index::FAILED;
+}
 
 }  // namespace terrane::mongo

@@ -42,7 +42,8 @@ Task Find(Command& command) {
   arguments.Refuse({"returnKey", "showRecordId"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (tails) co_return co_await AnswerWithTail(command, find, options, awaits);
-  if (!find.search().hint_key().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForBounds(command, &find));
+  if (!find.hint().empty() || !find.search().hint_key().empty())
+    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForHint(command, &find));
   if (!find.sort().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, find.mutable_sort()));
   co_return co_await AnswerWithFind(command, find, options);
 }

@@ -1,5 +1,6 @@
 #include "mongo/reading.h"
 
+#include <algorithm>
 #include <array>
 #include <charconv>
 #include <utility>
@@ -419,6 +420,18 @@ Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& o
   }
   results->assign(batch.documents.begin(), batch.documents.end());
   co_return status;
+}
+
+Task ReadEach(Command& command, std::string_view pipeline, const std::function<bool(std::string_view)>& take) {
+  const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, CursorOptions()));
+  Cursor cursor;
+  Batch batch{.most_bytes = kSmallBatchBytes};
+  TERRANE_CO_RETURN_IF_ERROR(co_await FillFirstBatch(command, start, &cursor, &batch));
+  while (std::ranges::all_of(batch.documents, take) && cursor.results != nullptr) {
+    batch.Clear();
+    TERRANE_CO_RETURN_IF_ERROR(co_await FillBatch(command, &cursor, &batch));
+  }
+  co_return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -33,7 +33,7 @@ Task ReportIndexes(Command& command, Documents* documents) {
   v1::ListIndexUsesRequest request;
   v1::ListIndexUsesResponse used;
   request.set_collection(command.collection);
-  absl::Status status = co_await FetchIndexes(command, &indexes);
+  absl::Status status = co_await FetchListedIndexes(command, &indexes);
   if (status.ok()) status = co_await CallAdmin(command, request, &used);
   if (absl::IsUnimplemented(status)) status = absl::OkStatus();  // an older metadata service
   for (const v1::Index& index : indexes) {
@@ -61,7 +61,7 @@ Task ReportDistribution(Command& command, Documents* documents) {
   std::map<std::string, std::map<std::string, Size>> collections;
   for (const v1::ChunkInfo& chunk : response.chunks()) {
     const routing::CollectionRoutes* collection = routes->FindCollection(chunk.collection());
-    if (collection == nullptr || collection->unsharded || !chunk.has_digest()) continue;
+    if (collection == nullptr || collection->looks_unsharded() || !chunk.has_digest()) continue;
     collections[chunk.collection()][chunk.chunk().shard()].Add(chunk);
   }
   for (const auto& [name, sizes] : collections) {

@@ -69,6 +69,8 @@ struct Shared {
   Timer timer;
   Executor workers{"mongo", ThreadsForBackground()};  // for calls to the metadata service
 
+  std::atomic<bool> changes_zones{false};  // such commands read and then write, so they take turns
+
   std::mutex peers_mutex;
   std::set<const Peer*> peers;
   std::atomic<int32_t> connections_made{0};

@@ -7,6 +7,8 @@
 #include "mongo/expression_errors.h"
 #include "mongo/index_specs.h"
 #include "mongo/local_pipeline.h"
+#include "mongo/sharding/key_index.h"
+#include "mongo/sharding/layout.h"
 #include "mongo/sizes.h"
 
 namespace terrane::mongo {
@@ -34,6 +36,10 @@ Task MeasureDatabases(Command& command, std::string_view only, std::map<std::str
     size.indexes +=
         1 + info.collection().indexes_size() - std::ranges::count_if(info.collection().indexes(), IsIdIndex);
     if (info.collection().options().has_time_series()) size.indexes -= 2;  // drivers see neither `_id_` nor `_time_`
+    if (const v1::Collection& record = info.collection(); !LooksUnsharded(record) && command.FollowsMongoDb()) {
+      const std::vector<v1::Index> stored(record.indexes().begin(), record.indexes().end());
+      if (UnstoredKeyIndex(record.shard_key(), stored, record.options())) ++size.indexes;
+    }
     size.documents += info.documents();
     size.bytes += info.bytes();
     size.Add(info.disk_use());
@@ -97,7 +103,8 @@ Task CollStats(Command& command) {
   Builder shards;
   for (const auto& [shard, size] : sizes.shards) shards.Append(shard, StorageStats(size, sizes, scale));
   command.reply = StorageStats(sizes.total, sizes, scale);
-  command.reply.Append("ns", command.collection).Append("sharded", collection != nullptr && !collection->unsharded);
+  command.reply.Append("ns", command.collection)
+      .Append("sharded", collection != nullptr && !collection->looks_unsharded());
   command.reply.Append("nchunks", Narrow(sizes.total.chunks)).Append("shards", shards);
   co_return absl::OkStatus();
 }

@@ -6,7 +6,7 @@
 namespace terrane::mongo {
 
 Task MeasureCollection(Command& command, CollectionSizes* sizes) {
-  TERRANE_CO_RETURN_IF_ERROR(co_await FetchIndexes(command, &sizes->indexes));
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchListedIndexes(command, &sizes->indexes));
   std::erase_if(sizes->indexes, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
   sizes->options = *KnownOptions(command);
   if (sizes->options.has_time_series()) sizes->indexes.erase(sizes->indexes.begin());
@@ -23,6 +23,14 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes) {
   for (const auto& use : response.disk_use()) {
     sizes->total.Add(use.second);
     sizes->shards[use.first].Add(use.second);
+  }
+  // Tools expect an unsharded collection on one shard, and read only the first report.
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  if (routes != nullptr && routes->spread && !response.chunks().empty()) {
+    sizes->total.chunks = 1;
+    sizes->shards.clear();
+    sizes->shards[response.chunks(0).chunk().shard()] = sizes->total;
   }
   co_return absl::OkStatus();
 }

@@ -8,6 +8,7 @@
 #include "mongo/expression_errors.h"
 #include "mongo/find_options.h"
 #include "mongo/id_index.h"
+#include "mongo/sharding/config_writes.h"
 #include "mongo/variables.h"
 #include "mongo/writing.h"
 
@@ -48,7 +49,8 @@ Task WriteStatements(Command& command, std::string_view field,
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(writes)));
   TERRANE_CO_RETURN_IF_ERROR(command.CheckBlocks(given));
-  TERRANE_CO_RETURN_IF_ERROR(co_await RunWrites(command, writes, &tally));
+  const auto write = ShowsCluster(command) ? WriteConfig : RunWrites;
+  TERRANE_CO_RETURN_IF_ERROR(co_await write(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
   tally.AppendTo(command.name == "update", &command.reply);
   co_return absl::OkStatus();
@@ -103,6 +105,7 @@ Task FindAndModify(Command& command) {
   v1::FindAndModifyRequest request;
   v1::FindAndModifyResponse response;
   TERRANE_CO_RETURN_IF_ERROR(ReadFindAndModify(command, &request));
+  if (ShowsCluster(command)) co_return RefuseConfigWrite(command);
   const std::optional<v1::BulkOperation> long_id = UpsertOfLongId(request);
   const IfMissing if_missing = request.upsert() ? IfMissing::kCreate : IfMissing::kFail;
   absl::Status status;

@@ -37,3 +37,23 @@ for (const name of ['notes', 'carts']) db[name].insertMany(Array.from({length: 7
 sh.moveCollection('shop.notes', 's1');
 sh.moveCollection('shop.carts', 's2');
 same([db.orders.countDocuments(), db.notes.countDocuments(), db.carts.countDocuments()], [600, 7, 7]);
+
+// The helpers of runbooks. tests/production/runbooks.py checks the effects of their commands.
+const events = () => shopStatus().collections['shop.events'];
+const [from, to] = [{region: 'eu', user: MinKey()}, {region: 'eu', user: MaxKey()}];
+sh.stopBalancer();
+sh.addShardTag('s2', 'EU');
+sh.addTagRange('shop.events', from, to, 'EU');
+sh.shardCollection('shop.events', {region: 1, user: 'hashed'});
+sh.disableBalancing('shop.events');
+sh.disableAutoMerger('shop.events');
+sh.stopAutoMerger();
+same([events().tags, events().balancing, sh.isAutoMergerEnabled()], [[{tag: 'EU', min: from, max: to}], false, false]);
+same(sh.balancerCollectionStatus('shop.events').balancerCompliant, true);
+sh.removeRangeFromZone('shop.events', from, to);
+sh.removeShardTag('s2', 'EU');
+sh.enableBalancing('shop.events');
+sh.moveRange('shop.events', 's1', from);
+same([events().tags, events().balancing, events().chunks[1]['on shard']], [[], true, 's1']);
+sh.unshardCollection('shop.events', 's1');
+assert.equal(events(), undefined);

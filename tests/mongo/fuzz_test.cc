@@ -51,6 +51,11 @@ constexpr std::string_view kForms[] = {
     "{'shardCollection': 't.c', 'key': {'a': 'hashed'}}",
     "{'split': 't.c', 'middle': {'a': 'ANY'}}",
     "{'moveChunk': 't.c', 'bounds': [{'a': 'ANY'}, {'a': 'ANY'}], 'to': 's1'}",
+    "{'moveRange': 't.c', 'min': {'a': 'ANY'}, 'max': {'a': 'ANY'}, 'toShard': 's1'}",
+    "{'updateZoneKeyRange': 't.c', 'min': {'a': 'ANY'}, 'max': {'a': 'ANY'}, 'zone': null}",
+    "{'splitVector': 't.c', 'keyPattern': {'a': 1}, 'min': {'a': 'ANY'}, 'maxChunkSizeBytes': 1}",
+    "{'analyzeShardKey': 't.c', 'key': 'SORT'}",
+    "{'update': 'collections', 'updates': [{'q': 'FILTER', 'u': {'$set': {'noBalance': 'ANY'}}}], '$db': 'config'}",
     "{'hello': 1, 'client': {'application': {'name': 'ANY'}}}",
     "{'endSessions': [{'id': 'UUID'}]}"};
 

@@ -45,7 +45,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                        ("Collections/Rename", {**NAMED, "to": "shop.b"}),
                        ("Transactions/Run", {"insert": IN_SHOP}), ("Transactions/Apply", {"operations": [IN_SHOP]})],
     "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
-                   ("Cluster/SplitChunk Cluster/Check Cluster/Compact", IN_SHOP)],
+                   ("Cluster/SplitChunk Cluster/Check Cluster/Compact Placement/SpreadCollection", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
               "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
@@ -54,7 +54,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
-               "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain "
+               "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain Placement/ConfigureBalancing "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
                "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
@@ -69,9 +69,13 @@ MONGO: dict[str, list[tuple[str, Any]]] = {
     "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),
                        ("renameCollection", "shop.none"), ("bulkWrite", 1)],
     "admin:shop": [("enableSharding", "shop"), ("profile", -1), ("compact validate", "none"),
-                   ("shardCollection reshardCollection abortReshardCollection split", "shop.none")],
+                   ("shardCollection reshardCollection abortReshardCollection split refineCollectionShardKey unshardCollection "
+                    "abortUnshardCollection analyzeShardKey splitVector mergeChunks mergeAllChunksOnShard balancerCollectionStatus",
+                    "shop.none")],
     "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts", 1)],
     "admin": [("balancerStart balancerStop", 1),
+              ("abortMoveCollection moveRange movePrimary clearJumboFlag configureCollectionBalancing addShardToZone "
+               "removeShardFromZone updateZoneKeyRange addShard removeShard", "shop.none"),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
               ("createRole updateRole dropRole grantPrivilegesToRole grantRolesToRole revokePrivilegesFromRole revokeRolesFromRole",
                "read"),

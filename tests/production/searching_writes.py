@@ -135,10 +135,11 @@ def sharded_collections_get_an_index_on_id(site: Site) -> None:
     admin("shardCollection", "shop.filled", key={"tenant": 1})
     assert not stored("old")
     shop.old.create_index("_id")
-    assert shop.command("dbStats")["indexes"] == 3
+    assert shop.command("dbStats")["indexes"] == 5
     for name in ("empty", "filled", "old"):
-        assert shop.command("dropIndexes", name, index="*")["nIndexesWas"] == shop.command("collStats", name)["nindexes"] == 1
-        assert stored(name) == [index["name"] for index in shop[name].list_indexes()] == ["_id_"]
+        listed = ["_id_"] if name == "empty" else ["_id_", "tenant_1"]
+        assert shop.command("dropIndexes", name, index="*")["nIndexesWas"] == shop.command("collStats", name)["nindexes"] == len(listed)
+        assert stored(name) == ["_id_"] and list(shop[name].index_information()) == listed
         page = shop[name].find({"_id": {"$gte": 1000}}).sort("_id").limit(5)
         assert page.explain()["executionStats"]["totalDocsExamined"] < 100 and ids(page) == list(range(1000, 1005))
     admin("reshardCollection", "shop.old", key={"_id": 1})

@@ -76,8 +76,6 @@ def lets_no_duplicate_in_through_moves_and_failovers(site: Site) -> None:
     cluster.run("collection", "create", "shop.users", "--shard-key", '{"n": "hashed"}', "--chunks", "2")
     users = cluster.mongo().shop.users
     users.create_index("n", name="mail")
-    users.create_index("other")
-    expect_code(2, lambda: change(users, name="other_1", prepareUnique=True))
     users.insert_many({"n": n} for n in range(2000))
     numbers, stop = itertools.count(2 * 2000), threading.Event()
 
