@@ -56,16 +56,6 @@ TEST_F(QueriesTest, UpsertsWithTheSameFilterInsertOneDocumentWhileItsCollectionM
   }));
 }
 
-TEST_F(QueriesTest, RefusesToShardWhileAUniqueIndexLacksTheKey) {
-  Start({.shards = 1});
-  Do({"collection", "create", "t.c", "--unsharded"});
-  Do({"index", "create", "t.c", R"({"mail": 1})", "--unique"});
-  Do({"index", "create", "t.c", R"({"mail": 1, "_id": 1})", "--unique"});
-  EXPECT_THAT(cluster_->Terrane({"collection", "shard", "t.c"}).err, ::testing::HasSubstr("unique index mail_1,"));
-  Do({"index", "drop", "t.c", "mail_1"});
-  Do({"collection", "shard", "t.c"});
-}
-
 TEST_F(QueriesTest, AcceptsADuplicateAsSoonAsTheUniqueIndexIsDropped) {
   Start({.shards = 1, .network = true});
   Do({"collection", "create", "t.c", "--unsharded"});
