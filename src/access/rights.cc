@@ -124,6 +124,8 @@ class Rules {
                                                                              Need::Kind::kOne);
     Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest>(action::kMoveChunk, Kind::kCommand,
                                                                          "collection");
+    Add<v1::ConfigureBalancingRequest>(action::kMoveChunk, Kind::kCommand, "collection");
+    Add<v1::SpreadCollectionRequest>(action::kEnableSharding, Kind::kCommand, "collection");
     Add<v1::TagShardRequest>(action::kAddShard, Kind::kCommand);
     Add<v1::DrainShardsRequest, v1::ConsolidateShardsRequest, v1::RemoveShardRequest, v1::RetireNodesRequest>(
         action::kRemoveShard, Kind::kCommand);

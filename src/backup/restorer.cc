@@ -75,7 +75,7 @@ class Restorer {
     }
     TERRANE_RETURN_IF_ERROR(BuildIndexes());
     for (const v1::Collection& collection : catalog().collections())
-      TERRANE_RETURN_IF_ERROR(Annotate(SetZonesAndPins(collection), collection.name()));
+      TERRANE_RETURN_IF_ERROR(Annotate(SetPlacement(collection), collection.name()));
     return IsWhole() ? SetSettingsAndUsers() : absl::OkStatus();
   }
 
@@ -190,6 +190,7 @@ class Restorer {
     v1::CreateCollectionResponse response;
     request.set_name(collection.name());
     request.set_shard_key(collection.shard_key());
+    request.set_spread(collection.spread());
     // Also if it exists, so that the next collections lie as they would without an interruption.
     for (const v1::Chunk* saved : saved_[collection.id()].chunks) {
       v1::Chunk& chunk = *request.add_chunks() = *saved;
@@ -307,7 +308,14 @@ class Restorer {
     return absl::OkStatus();
   }
 
-  absl::Status SetZonesAndPins(const v1::Collection& collection) {
+  absl::Status SetPlacement(const v1::Collection& collection) {
+    if (collection.has_balancing()) {
+      v1::ConfigureBalancingRequest request;
+      v1::ConfigureBalancingResponse response;
+      request.set_collection(collection.name());
+      *request.mutable_options() = collection.balancing();
+      TERRANE_RETURN_IF_ERROR(client_.Administer(request, &response, settings_.call));
+    }
     for (const v1::Zone& zone : collection.zones()) {
       v1::SetZoneRequest request;
       v1::SetZoneResponse response;

@@ -9,25 +9,36 @@ namespace {
 // New hashed collections have so many. Fewer would spread new data badly, and are not worth a move.
 constexpr int64_t kChunksToKeepOnAShard = 4;
 
+const Band& BandFor(const Ledger& ledger, const Chunk& chunk) {
+  const Shares* const shares = ledger.SharesOf(chunk.collection);
+  return shares != nullptr ? shares->band : ledger.plan().bytes;
+}
+
 // A merged chunk fits into both bands, so that no goal splits it again.
 bool AreSmallAndIdle(const Ledger& ledger, const Chunk& left, const Chunk& right) {
-  const double most = std::min(static_cast<double>(ledger.policy().chunk_bytes) / 4, ledger.plan().bytes.width / 2);
+  const int64_t largest = LargestChunk(ledger.snapshot().collections[left.collection], ledger.policy());
+  const double most = std::min(static_cast<double>(largest) / 4, BandFor(ledger, left).width / 2);
   return static_cast<double>(left.bytes + right.bytes) <= most &&
          left.load + right.load <= ledger.plan().load.width / 10;
 }
 
 bool MayMerge(const Ledger& ledger, ChunkIndex index) {
   const Chunk& chunk = ledger.snapshot().chunks[index];
+  const Collection& collection = ledger.snapshot().CollectionOf(index);
+  if (collection.off || collection.never_merge) return false;
   return ledger.IsFree(index) && !chunk.pinned && !chunk.young && !chunk.resting && ledger.Takes(chunk.shard);
 }
 
 // Whether the smaller chunk can join the larger one without a new imbalance.
 bool MayJoin(const Ledger& ledger, const Chunk& smaller, const Chunk& larger) {
   if (!ledger.HasRoom(larger.shard, smaller.bytes + larger.bytes, ledger.comfortable_percent())) return false;
-  const Band& band = ledger.plan().bytes;
-  return smaller.shard == larger.shard ||
-         (static_cast<double>(ledger.sums(larger.shard).bytes + smaller.bytes) <= band.high() &&
-          static_cast<double>(ledger.sums(smaller.shard).bytes - smaller.bytes) >= band.low());
+  const Band& band = BandFor(ledger, smaller);
+  const Shares* const shares = ledger.SharesOf(smaller.collection);
+  const auto bytes_on = [&](ShardIndex shard) {
+    return shares != nullptr ? shares->bytes[shard] : ledger.SettledBytes(shard);
+  };
+  return smaller.shard == larger.shard || (static_cast<double>(bytes_on(larger.shard) + smaller.bytes) <= band.high() &&
+                                           static_cast<double>(bytes_on(smaller.shard) - smaller.bytes) >= band.low());
 }
 
 }  // namespace
@@ -35,7 +46,9 @@ bool MayJoin(const Ledger& ledger, const Chunk& smaller, const Chunk& larger) {
 void SplitLargeChunks(Ledger& ledger) {
   const std::vector<Chunk>& chunks = ledger.snapshot().chunks;
   for (ChunkIndex i = 0; i < chunks.size(); ++i) {
-    if (chunks[i].bytes > ledger.policy().chunk_bytes && ledger.IsFree(i) && ledger.IsDivisible(i))
+    const Collection& collection = ledger.snapshot().CollectionOf(i);
+    if (chunks[i].bytes > LargestChunk(collection, ledger.policy()) && !collection.off && ledger.IsFree(i) &&
+        ledger.IsDivisible(i))
       ledger.Add(Step{.kind = Step::Kind::kSplit, .goal = Goal::kSize, .chunk = i});
   }
 }

@@ -22,9 +22,9 @@ std::string ZoneName(const Snapshot& snapshot, ChunkIndex chunk) {
 
 std::string Comparison(const Snapshot& snapshot, const Step& step) {
   const auto text = step.goal == Goal::kLoad ? Requests : Bytes;
-  return StrCat(snapshot.shards[snapshot.chunks[step.chunk].shard].name, " has ", text(step.of_source), ", ",
-                snapshot.shards[step.target].name, " has ", text(step.of_target), ", and the mean is ",
-                text(step.mean));
+  return StrCat(snapshot.shards[snapshot.chunks[step.chunk].shard].name, " has ", text(step.of_source),
+                step.goal == Goal::kShares ? " of this collection, " : ", ", snapshot.shards[step.target].name, " has ",
+                text(step.of_target), ", and the mean is ", text(step.mean));
 }
 
 std::string ReasonOfMove(const Snapshot& snapshot, const Step& step) {
@@ -38,6 +38,7 @@ std::string ReasonOfMove(const Snapshot& snapshot, const Step& step) {
       return source + " drains";
     case Goal::kDisk:
       return StrCat("the disk of ", source, " is ", std::llround(step.of_source), " % full");
+    case Goal::kShares:
     case Goal::kLoad:
     case Goal::kBytes:
     case Goal::kSize:
@@ -46,13 +47,50 @@ std::string ReasonOfMove(const Snapshot& snapshot, const Step& step) {
   return Comparison(snapshot, step);
 }
 
+std::string ReasonOfSpread(const Snapshot& snapshot, const Step& step) {
+  if (step.goal == Goal::kDrain || step.goal == Goal::kDisk)
+    return ReasonOfMove(snapshot, step) + ", and no other shard has room for its whole database";
+  const auto text = step.goal == Goal::kLoad ? Requests : Bytes;
+  return StrCat(
+      "moves of whole databases cannot even the shards: ", snapshot.shards[snapshot.chunks[step.chunk].shard].name,
+      " would keep ", text(step.of_source), ", and the mean is ", text(step.mean));
+}
+
+void AddKind(const Snapshot& snapshot, const Policy& policy, ChunkIndex index, std::vector<std::string>* sentences) {
+  const Collection& collection = snapshot.CollectionOf(index);
+  if (collection.unsharded) {
+    sentences->emplace_back("It is not sharded, and stays together with the unsharded collections of its database.");
+    if (!collection.stays_whole.empty()) {
+      sentences->push_back(StrCat("It is not spread, because ", collection.stays_whole, "."));
+    } else if (!policy.spreads && !policy.restores && snapshot.chunks[index].bytes >= policy.least_bytes) {
+      sentences->push_back(StrCat("It is not spread, because ", kSpreadSetting, " is off."));
+    }
+  }
+  if (collection.spread) sentences->emplace_back("Its collection is spread by ranges of _id.");
+  if (!collection.ascending) return;
+  ChunkIndex last = index;
+  while (snapshot.HasNext(last)) ++last;
+  sentences->push_back(StrCat("Its ids ascend, so one shard, now ", snapshot.shards[snapshot.chunks[last].shard].name,
+                              ", takes all inserts. A hashed key would divide them: terrane collection reshard ",
+                              collection.name, R"( --shard-key '{"_id": "hashed"}'.)"));
+}
+
 std::string WhyItStays(const Snapshot& snapshot, const Plan& plan, ChunkIndex index) {
   const Chunk& chunk = snapshot.chunks[index];
   const std::string& shard = snapshot.shards[chunk.shard].name;
   if (chunk.pinned) return "it is pinned (terrane chunk unpin)";
+  if (snapshot.CollectionOf(index).waits) return "its unique indexes are still becoming global (terrane index list)";
+  if (snapshot.CollectionOf(index).off) return "the balancer is off for its collection (terrane balancer set)";
   if (!snapshot.unsettled.empty()) return snapshot.unsettled;
+  const auto shares = plan.shares.find(chunk.collection);
+  if (shares != plan.shares.end() &&
+      static_cast<double>(shares->second.bytes[chunk.shard]) <= shares->second.band.high()) {
+    return StrCat(shard, " keeps ", FormatBytes(shares->second.bytes[chunk.shard]), " of this collection. Up to ",
+                  Bytes(shares->second.band.high()), " count as balanced");
+  }
   const auto within = [&](const ShardSums& sums) {
-    return static_cast<double>(sums.bytes) <= plan.bytes.high() && sums.load <= plan.load.high();
+    return shares == plan.shares.end() && static_cast<double>(sums.bytes) <= plan.bytes.high() &&
+           sums.load <= plan.load.high();
   };
   if (within(plan.now[chunk.shard])) {
     return StrCat(shard, " has ", FormatBytes(plan.now[chunk.shard].bytes), " and ",
@@ -79,12 +117,15 @@ std::string Describe(const Snapshot& snapshot, const Policy& policy, const Step&
                   ", because both are idle and have only ",
                   FormatBytes(chunk.bytes + snapshot.chunks[step.chunk + 1].bytes), " together");
   }
+  if (step.kind == Step::Kind::kSpread) return "is spread by ranges of _id, because " + ReasonOfSpread(snapshot, step);
   if (step.goal == Goal::kZone) return "is split, because the border of a zone lies inside it";
-  if (step.goal == Goal::kSize)
-    return StrCat("is split, because it is larger than ", FormatBytes(policy.chunk_bytes), " (", kChunkSizeSetting,
-                  ")");
+  if (step.goal == Goal::kSize) {
+    const Collection& collection = snapshot.CollectionOf(step.chunk);
+    return StrCat("is split, because it is larger than ", FormatBytes(LargestChunk(collection, policy)), " (",
+                  collection.chunk_bytes > 0 ? "terrane balancer set" : kChunkSizeSetting, ")");
+  }
   return StrCat(step.goal == Goal::kLoad ? "is split in the middle of its requests" : "is split",
-                ", so that a part can move: ", Comparison(snapshot, step));
+                ", so that a part can move: ", ReasonOfMove(snapshot, step));
 }
 
 std::string Describe(const Snapshot& snapshot, const Policy& policy, const Obstacle& obstacle) {
@@ -123,11 +164,11 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
   if (!shard.answers) return {StrCat("It is on ", shard.name, ", which does not answer, so it cannot move.")};
   std::vector<std::string> sentences = {
       StrCat("It is on ", shard.name, ", has ", FormatBytes(chunk.bytes), " and serves ", Requests(chunk.load), ".")};
-  if (snapshot.collections[chunk.collection].unsharded)
-    sentences.emplace_back("It is not sharded, and stays together with the unsharded collections of its database.");
+  AddKind(snapshot, policy, index, &sentences);
   if (HasHotKey(snapshot, policy, index))
     sentences.emplace_back("Most of its requests go to one shard key, so a split would not spread them.");
-  if (chunk.shape == Shape::kWandering && chunk.load > static_cast<double>(policy.least_load)) {
+  if (chunk.shape == Shape::kWandering && !snapshot.CollectionOf(index).ascending &&
+      chunk.load > static_cast<double>(policy.least_load)) {
     sentences.emplace_back(
         "Its requests go to new keys all the time, so a split would not spread them. A hashed shard key would.");
   }

@@ -11,8 +11,15 @@ void FollowZones(Ledger& ledger, Scope scope);
 void Drain(Ledger& ledger);
 void RelieveDisks(Ledger& ledger);
 
-// leveling.cc: load and bytes.
+// leveling.cc: shares, load and bytes.
 void Level(Ledger& ledger);
+
+// spreading.cc. The first is for databases that are too much for any shard, so that Level does not move them in vain. The
+// second is for those that Level has left together on one shard.
+void SpreadLargeDatabases(Ledger& ledger);
+void SpreadCrowdedDatabases(Ledger& ledger);
+// Spreads the largest collections of a database until at most `rest` bytes stay whole. False: that is not possible.
+bool SpreadDownTo(Ledger& ledger, const Unit& database, int64_t rest, Goal goal);
 
 // chunk_sizes.cc
 void SplitLargeChunks(Ledger& ledger);

@@ -19,6 +19,7 @@ struct Unit {
   double load = 0;
   bool pinned = false;
   bool resting = false;
+  bool off = false;
 };
 
 class Ledger {
@@ -48,9 +49,18 @@ class Ledger {
   Band BytesBand(std::span<const ShardIndex> pool) const;
   Band LoadBand(std::span<const ShardIndex> pool) const;
 
+  // Null: the collection does not have the goal kShares.
+  const Shares* SharesOf(uint32_t collection) const;
+  // What each shard will have of all collections with that goal.
+  const ShardSums& mean_shares() const { return mean_shares_; }
+  // The shard's bytes, as if that goal were reached. So other chunks do not fill a gap that those collections will close.
+  int64_t SettledBytes(ShardIndex shard) const { return sums(shard).bytes - shared_bytes_[shard] + mean_shares_.bytes; }
+
   double PercentOfDisk(ShardIndex shard) const;
   // Whether the shard's disk stays within this percentage with so many more bytes.
   bool HasRoom(ShardIndex shard, int64_t bytes, int64_t percent) const;
+  // The most bytes for which that holds. 0 for an unknown disk.
+  int64_t Room(ShardIndex shard, int64_t percent) const;
   // Above this percentage of its disk, a shard gives chunks away.
   int64_t full_percent() const {
     return policy_.moves_at_warning ? policy_.disk_warn_percent : policy_.disk_limit_percent;
@@ -60,6 +70,9 @@ class Ledger {
 
   // The units on a shard that are not busy. Some may have a step by now.
   const std::vector<Unit>& UnitsOn(ShardIndex shard) const { return units_[shard]; }
+  // The same for one collection that is not unsharded.
+  std::span<const Unit> UnitsOn(ShardIndex shard, uint32_t collection) const;
+  std::vector<ChunkIndex> ChunksOf(const Unit& unit) const;
   // The unsharded collections of each database that has them on several shards, or is moving.
   const std::vector<std::vector<ChunkIndex>>& scattered() const { return scattered_; }
   // Whether a step may name the chunk.
@@ -71,11 +84,16 @@ class Ledger {
   // Adds the step. A move of a unit gets a step for each of its chunks.
   void Add(const Step& step);
   void Add(const Obstacle& obstacle) { plan_.obstacles.push_back(obstacle); }
+  // No further step moves the unit.
+  void Keep(const Unit& unit) { taken_[unit.chunk] = true; }
   Plan Finish() { return std::move(plan_); }
 
  private:
   void NumberZones();
   void FindUnits();
+  // Gives the goal kShares to the collection that begins with this chunk, if it is large enough.
+  void AddShares(ChunkIndex first);
+  bool CountsForMean(ShardIndex shard) const;
   void Shift(const Chunk& chunk, ShardIndex to);
 
   const Snapshot& snapshot_;
@@ -83,12 +101,14 @@ class Ledger {
   Plan plan_;
   std::vector<bool> taken_;
   std::vector<double> splitting_load_;
+  std::vector<int64_t> shared_bytes_;  // by shard: the sum of Plan::shares
+  ShardSums mean_shares_;
   std::vector<int> zone_of_chunk_;
   std::vector<std::vector<ShardIndex>> pools_;  // sorted; the first is that of chunks without a zone
   std::vector<std::string> zone_names_;
   std::vector<ByBytes> by_bytes_;  // like pools_
   std::vector<std::vector<size_t>> pools_of_shard_;
-  std::vector<std::vector<Unit>> units_;
+  std::vector<std::vector<Unit>> units_;                     // by shard; in the order of the chunks, then the databases
   std::map<ChunkIndex, std::vector<ChunkIndex>> followers_;  // of the units of databases
   std::vector<std::vector<ChunkIndex>> scattered_;
 };

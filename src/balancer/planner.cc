@@ -38,7 +38,11 @@ Plan MakePlan(const Snapshot& snapshot, const Policy& policy, Scope scope) {
   Drain(ledger);
   if (scope == Scope::kEverything) {
     RelieveDisks(ledger);
-    if (snapshot.unsettled.empty()) Level(ledger);
+    if (snapshot.unsettled.empty()) {
+      SpreadLargeDatabases(ledger);
+      Level(ledger);
+      SpreadCrowdedDatabases(ledger);
+    }
     SplitLargeChunks(ledger);
     if (snapshot.unsettled.empty()) MergeSmallChunks(ledger);
   }

@@ -1,10 +1,11 @@
-// Decides which chunks move, split and merge. Pure: it reads the snapshot, keeps no state and never blocks.
+// Decides which chunks move, split and merge, and which collections are spread. Pure: it keeps no state and never blocks.
 //
-// A plan is complete: its moves lead to a balanced cluster, unless it also has splits. The host begins as many steps as the
-// limits allow, and asks again. A plan names each chunk at most once.
+// A plan is complete: its moves lead to a balanced cluster, unless it also has splits or spreads. The host begins as many
+// steps as the limits allow, and asks again. A plan names each chunk at most once.
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -19,13 +20,14 @@ enum class Goal : uint8_t {
   kZone,
   kDrain,
   kDisk,
+  kShares,  // each shard has an equal part of a large spread collection, or of the entries of a global index
   kLoad,
   kBytes,
   kSize,  // chunks are neither too large nor needlessly small
 };
 
 struct Step {
-  enum class Kind : uint8_t { kMove, kSplit, kMerge };  // a merge takes the chunk and the next one
+  enum class Kind : uint8_t { kMove, kSplit, kMerge, kSpread };  // a merge takes the chunk and the next one
   Kind kind = Kind::kMove;
   Goal goal = Goal::kBytes;
   ChunkIndex chunk = 0;
@@ -59,6 +61,13 @@ struct Band {
   double high() const { return mean + width; }
 };
 
+// How a collection with the goal kShares lies on the shards.
+struct Shares {
+  std::vector<int64_t> bytes;  // by shard, after the running moves and the steps
+  Band band;
+  double mean_load = 0;
+};
+
 struct Plan {
   std::vector<Step> steps;  // the most urgent first
   std::vector<Obstacle> obstacles;
@@ -66,11 +75,17 @@ struct Plan {
   std::vector<ShardSums> after;  // the running moves and the steps
   Band bytes;                    // of all shards that answer and do not drain
   Band load;
+  std::map<uint32_t, Shares> shares;  // by collection
 };
 
 enum class Scope { kDrains, kEverything };
 
 Plan MakePlan(const Snapshot& snapshot, const Policy& policy, Scope scope = Scope::kEverything);
+
+// A larger chunk is split.
+inline int64_t LargestChunk(const Collection& collection, const Policy& policy) {
+  return collection.chunk_bytes > 0 ? collection.chunk_bytes : policy.chunk_bytes;
+}
 
 // The zone that holds the chunk's first key; null: none.
 const Zone* ZoneOf(const Snapshot& snapshot, ChunkIndex chunk);

@@ -58,6 +58,7 @@ Policy ReadPolicy(const std::function<std::string(const std::string&)>& setting)
   if (const absl::StatusOr<Window> window = Window::Parse(setting(kWindowSetting)); window.ok())
     policy.window = *window;
   policy.restores = !setting("restore.unfinished").empty();
+  policy.spreads = setting(kSpreadSetting) == "on" && !policy.restores;
   policy.moves_per_shard = number(kShardMovesSetting, policy.moves_per_shard);
   policy.moves_in_cluster = number(kClusterMovesSetting, policy.moves_in_cluster);
   policy.bytes_percent = number(kBytesPercentSetting, policy.bytes_percent);

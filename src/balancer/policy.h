@@ -14,6 +14,7 @@ namespace terrane::balancer {
 
 inline constexpr char kCopiesSetting[] = "cluster.copies";
 inline constexpr char kEnabledSetting[] = "balancer.enabled";
+inline constexpr char kSpreadSetting[] = "balancer.spread";
 inline constexpr char kWindowSetting[] = "balancer.window";
 inline constexpr char kShardMovesSetting[] = "balancer.moves_per_shard";
 inline constexpr char kClusterMovesSetting[] = "balancer.moves_in_cluster";
@@ -47,6 +48,7 @@ struct Window {
 
 struct Policy {
   bool enabled = false;
+  bool spreads = false;
   bool restores = false;  // a restore has not finished, and counts on its chunks
   std::optional<Window> window;
   int64_t moves_per_shard = 2;

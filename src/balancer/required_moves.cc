@@ -14,11 +14,12 @@ class Placer {
  public:
   explicit Placer(Ledger* ledger) : ledger_(*ledger) {}
 
-  // Adds a move or an obstacle. The target's disk stays within `percent`.
+  // Adds a move, steps that make the unit smaller, or an obstacle. The target's disk stays within `percent`.
   void Place(const Unit& unit, Goal goal, int64_t percent) {
     if (unit.pinned) return ledger_.Add(Obstacle{Obstacle::Kind::kPinned, goal, unit.chunk});
     const std::optional<ShardIndex> target = Choose(unit, percent);
     if (!target) {
+      if (Divide(unit, goal, percent)) return;
       const bool none = ledger_.Pool(ledger_.ZoneNumber(unit.chunk)).empty();
       return ledger_.Add(Obstacle{none ? Obstacle::Kind::kNoShard : Obstacle::Kind::kNoRoom, goal, unit.chunk});
     }
@@ -30,7 +31,35 @@ class Placer {
   }
 
  private:
-  // The owner on the ring, unless that would pass the mean. Otherwise the emptiest shard that is not hot.
+  // Spreads a database or splits a chunk of a spread collection, if the other shards have room for the parts.
+  bool Divide(const Unit& unit, Goal goal, int64_t percent) {
+    const Collection& collection = ledger_.snapshot().CollectionOf(unit.chunk);
+    const int64_t least = ledger_.policy().least_bytes;
+    if (goal == Goal::kZone || unit.bytes < least || !(collection.unsharded || collection.spread)) return false;
+    const ShardIndex source = ledger_.snapshot().chunks[unit.chunk].shard;
+    int64_t all = 0;
+    int64_t most = 0;
+    for (const ShardIndex shard : ledger_.Pool(ledger_.ZoneNumber(unit.chunk))) {
+      const int64_t room = shard == source ? 0 : ledger_.Room(shard, percent);
+      all += room;
+      most = std::max(most, room);
+    }
+    // Any part relieves a disk.
+    const bool needs_all = goal == Goal::kDrain;
+    if (most < least || all - promised_ < (needs_all ? unit.bytes : least)) return false;
+    if (collection.unsharded) {
+      if (!SpreadDownTo(ledger_, unit, needs_all ? most : unit.bytes - least, goal)) return false;
+    } else {
+      if (!ledger_.IsDivisible(unit.chunk)) return false;
+      ledger_.Add(Step{
+          .kind = Step::Kind::kSplit, .goal = goal, .chunk = unit.chunk, .of_source = ledger_.PercentOfDisk(source)});
+    }
+    promised_ += unit.bytes;
+    return true;
+  }
+
+  // The shard with the least share, or the owner on the ring unless that would pass the mean. Otherwise
+  // the emptiest shard that is not hot.
   std::optional<ShardIndex> Choose(const Unit& unit, int64_t percent) {
     const Snapshot& snapshot = ledger_.snapshot();
     const Chunk& chunk = snapshot.chunks[unit.chunk];
@@ -43,6 +72,10 @@ class Placer {
     const auto stays_cool = [&](ShardIndex shard) {
       return unit.load == 0 || ledger_.sums(shard).load + unit.load <= ledger_.plan().load.high();
     };
+    if (const Shares* const shares = ledger_.SharesOf(chunk.collection)) {
+      const auto rank = [&](ShardIndex shard) { return std::pair(!may(shard), shares->bytes[shard]); };
+      if (const ShardIndex least = std::ranges::min(ledger_.Pool(zone), {}, rank); may(least)) return least;
+    }
     if (snapshot.collections[chunk.collection].hashed && zone == Ledger::kNoZone) {
       if (!ring_) ring_.emplace(snapshot, ledger_.Pool(Ledger::kNoZone));
       const auto owner = ring_->Owner(Ring::PositionOf(snapshot, unit.chunk), [&](ShardIndex shard) {
@@ -67,6 +100,7 @@ class Placer {
 
   Ledger& ledger_;
   std::optional<Ring> ring_;
+  int64_t promised_ = 0;                // room for the parts of divided units
   std::map<int, int64_t> no_room_for_;  // by zone: the fewest bytes that have found no place
 };
 
@@ -83,7 +117,7 @@ std::optional<ShardIndex> HomeOf(const Ledger& ledger, const std::vector<ChunkIn
     const Chunk& chunk = ledger.snapshot().chunks[member];
     const bool moves = chunk.moving_to != kNoShard;
     const ShardIndex shard = moves ? chunk.moving_to : chunk.shard;
-    const std::tuple weight(chunk.pinned, moves, chunk.bytes);
+    const std::tuple weight(chunk.pinned || ledger.snapshot().CollectionOf(member).off, moves, chunk.bytes);
     if (ledger.snapshot().shards[shard].draining || (home && weight <= best)) continue;
     home = shard;
     best = weight;
@@ -121,6 +155,7 @@ void UniteDatabases(Ledger& ledger, Scope scope) {
       const Chunk& chunk = snapshot.chunks[member];
       const bool drains = snapshot.shards[chunk.shard].draining;
       if (!ledger.IsFree(member) || chunk.shard == home || (scope == Scope::kDrains && !drains)) continue;
+      if (snapshot.CollectionOf(member).off && !drains) continue;
       const Goal goal = drains ? Goal::kDrain : Goal::kDatabase;
       if (chunk.pinned) {
         ledger.Add(Obstacle{Obstacle::Kind::kPinned, goal, member});
@@ -143,6 +178,7 @@ void FollowZones(Ledger& ledger, Scope scope) {
     const bool drains = snapshot.shards[shard].draining;
     if (scope == Scope::kDrains && !drains) continue;
     for (const Unit& unit : ledger.UnitsOn(shard)) {
+      if (unit.off && !drains) continue;
       if (ledger.IsDivisible(unit.chunk) && !ZoneBorderIn(snapshot, unit.chunk).empty()) {
         ledger.Add(Step{.kind = Step::Kind::kSplit, .goal = Goal::kZone, .chunk = unit.chunk});
       } else if (!drains && !ledger.InZone(shard, ledger.ZoneNumber(unit.chunk))) {
@@ -169,6 +205,13 @@ void RelieveDisks(Ledger& ledger) {
   const int64_t comfortable = ledger.comfortable_percent();
   const std::vector<ShardIndex>& pool = ledger.Pool(Ledger::kNoZone);
   if (std::ranges::none_of(pool, [&](ShardIndex shard) { return ledger.HasRoom(shard, 0, comfortable); })) return;
+  // While parts of a spread collection can leave a shard, its databases stay as they are.
+  std::set<ShardIndex> has_parts;
+  for (const Chunk& chunk : ledger.snapshot().chunks) {
+    const Collection& collection = ledger.snapshot().collections[chunk.collection];
+    if (collection.spread && chunk.bytes >= ledger.policy().least_bytes && !chunk.pinned && !collection.off)
+      has_parts.insert(chunk.shard);
+  }
   Placer placer(&ledger);
   for (const ShardIndex shard : pool) {
     const auto is_full = [&] {
@@ -177,7 +220,9 @@ void RelieveDisks(Ledger& ledger) {
     if (!is_full()) continue;
     for (const Unit& unit : LargestFirst(ledger.UnitsOn(shard))) {
       if (!is_full() || unit.bytes == 0) break;
-      if (ledger.IsFree(unit.chunk) && !unit.pinned && !unit.resting) placer.Place(unit, Goal::kDisk, comfortable);
+      if (has_parts.contains(shard) && ledger.snapshot().CollectionOf(unit.chunk).unsharded) continue;
+      if (ledger.IsFree(unit.chunk) && !unit.pinned && !unit.resting && !unit.off)
+        placer.Place(unit, Goal::kDisk, comfortable);
     }
   }
 }

@@ -35,6 +35,15 @@ struct Collection {
   bool hashed = false;
   bool unsharded = false;
   std::vector<Zone> zones;  // in key order, disjoint
+  std::string stays_whole;  // not empty: why this unsharded collection must not be spread, for people
+  bool long_busy = false;   // it is unsharded, and has had Policy::least_load for the time of Policy::rest
+  bool spread = false;
+  bool ascending = false;  // it is spread, and its last chunk gets the new documents
+  bool entries = false;    // of a global index
+  bool waits = false;      // for its global indexes; until then it has no steps
+  bool off = false;        // it has steps only for a drain
+  bool never_merge = false;
+  int64_t chunk_bytes = 0;  // 0: as in the policy
 };
 
 // Where in a chunk its requests go.
@@ -65,6 +74,7 @@ struct Snapshot {
   // Not empty: why sizes and loads are not compared yet, for people.
   std::string unsettled;
 
+  const Collection& CollectionOf(ChunkIndex chunk) const { return collections[chunks[chunk].collection]; }
   bool HasNext(ChunkIndex chunk) const {
     return chunk + 1 < chunks.size() && chunks[chunk + 1].collection == chunks[chunk].collection;
   }

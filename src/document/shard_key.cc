@@ -126,24 +126,24 @@ std::optional<std::string> ParseHash(ValueView value) {
 }  // namespace
 
 ShardKeyPattern::ShardKeyPattern()
-    : spec_(Builder().Append("_id", "hashed").Finish()), paths_({"_id"}), hashed_(true) {}
+    : spec_(Builder().Append("_id", "hashed").Finish()), paths_({"_id"}), hashed_field_(0) {}
 
 absl::StatusOr<ShardKeyPattern> ShardKeyPattern::Parse(std::string_view spec) {
   TERRANE_RETURN_IF_ERROR(ValidateStrictStructure(spec));
   ShardKeyPattern pattern;
   pattern.spec_ = std::string(spec);
   pattern.paths_.clear();
-  pattern.hashed_ = false;
+  pattern.hashed_field_.reset();
   for (const Field& field : Fields(spec)) {
     TERRANE_RETURN_IF_ERROR(CheckPath(field.name, pattern.paths_));
     bool hashed = field.value.type() == Type::kString && field.value.AsString() == "hashed";
     if (!hashed && field.value.ToInt64() != 1) {
       return InvalidArgument("shard key field '", field.name, "' must be 1 or \"hashed\"");
     }
-    if (hashed && !pattern.paths_.empty()) {
-      return InvalidArgument("shard key field '", field.name, "': only the first field can be hashed");
+    if (hashed && pattern.hashed_field_) {
+      return InvalidArgument("shard key field '", field.name, "': only one field can be hashed");
     }
-    pattern.hashed_ |= hashed;
+    if (hashed) pattern.hashed_field_ = pattern.paths_.size();
     pattern.paths_.emplace_back(field.name);
   }
   if (pattern.paths_.empty()) return InvalidArgument("a shard key needs at least one field");
@@ -155,13 +155,21 @@ std::string ShardKeyPattern::ToString() const {
   return ToRelaxedJson(spec_);
 }
 
+bool ShardKeyPattern::BeginsWith(const ShardKeyPattern& other) const {
+  if (other.paths_.size() > paths_.size()) return false;
+  for (size_t i = 0; i < other.paths_.size(); ++i) {
+    if (paths_[i] != other.paths_[i] || (i == hashed_field_) != (i == other.hashed_field_)) return false;
+  }
+  return true;
+}
+
 bool ShardKeyPattern::DependsOn(std::string_view path) const {
   return std::any_of(paths_.begin(), paths_.end(),
                      [&](const std::string& key) { return LiesIn(path, key) || LiesIn(key, path); });
 }
 
 std::string ShardKeyPattern::EncodeField(size_t index, ValueView value) const {
-  return index == 0 && hashed_ ? HashBytes(value) : EncodeKey(value);
+  return index == hashed_field_ ? HashBytes(value) : EncodeKey(value);
 }
 
 absl::StatusOr<std::string> ShardKeyPattern::EncodeFromDocument(std::string_view doc) const {
@@ -187,32 +195,42 @@ absl::StatusOr<std::string> ShardKeyPattern::EncodeBound(std::string_view bound)
   TERRANE_RETURN_IF_ERROR(ValidateStructure(bound));
   std::string out;
   size_t i = 0;
+  size_t length = std::string::npos;  // no hash is MinKey, so the fields after that do not count
   for (const Field& field : Fields(bound)) {
     if (i >= paths_.size()) return InvalidArgument("bound field '", field.name, "' is no field of the shard key");
     if (field.name != paths_[i]) {
       return InvalidArgument("bound field '", field.name, "': expected '", paths_[i], "', as in the shard key");
     }
     TERRANE_RETURN_IF_ERROR(CheckKeyValue(field.name, field.value));
-    if (i == 0 && hashed_) {
+    if (i != hashed_field_) {
+      AppendKey(field.value, &out);
+    } else if (field.value.type() == Type::kMinKey) {
+      length = out.size();
+    } else if (field.value.type() == Type::kMaxKey) {
+      out += kAfterAllHashes;
+    } else {
       bool wrapped = field.value.type() == Type::kDocument && FindDirect(field.value.AsDocument(), "$hash").has_value();
       std::optional<std::string> hash = wrapped ? ParseHash(field.value) : HashBytes(field.value);
       if (!hash) return InvalidArgument("bound field '", field.name, "': $hash needs a string of 16 hex digits");
       out += *hash;
-    } else {
-      AppendKey(field.value, &out);
     }
     ++i;
   }
-  return out;
+  return out.substr(0, length);
 }
 
 std::string ShardKeyPattern::DescribeKey(std::string_view encoded) const {
   Builder out;
   std::string_view rest = encoded;
   for (size_t i = 0; i < paths_.size() && !rest.empty(); ++i) {
-    if (i == 0 && hashed_) {
+    if (i == hashed_field_ && rest.starts_with(kAfterAllHashes)) {
+      out.Append(paths_[i], Value::MaxKey());
+      rest.remove_prefix(kAfterAllHashes.size());
+      continue;
+    }
+    if (i == hashed_field_) {
       if (rest.size() < kHashBytes) return absl::BytesToHexString(ToAbsl(encoded));
-      out.Append(paths_[0], Builder().Append("$hash", absl::BytesToHexString(ToAbsl(rest.substr(0, kHashBytes)))));
+      out.Append(paths_[i], Builder().Append("$hash", absl::BytesToHexString(ToAbsl(rest.substr(0, kHashBytes)))));
       rest.remove_prefix(kHashBytes);
       continue;
     }
@@ -240,7 +258,7 @@ Targets ShardKeyPattern::FilterTargets(const Filter& filter) const {
     const bool too_many = field.points && prefixes.size() > 1 && field.points->size() > 1 &&
                           field.points->size() * prefixes.size() > kMaxCombinations;
     if (!field.points || too_many) {
-      if (known == 0 && hashed_) break;
+      if (known == hashed_field_) break;
       if (too_many) NarrowToPoints(&field);
       last = std::move(field);
       break;
@@ -269,7 +287,7 @@ Targets ShardKeyPattern::FilterTargets(const Filter& filter) const {
 std::vector<std::string> ShardKeyPattern::InitialSplitPoints(int n) const {
   Require(n >= 1, "a collection has at least one chunk");
   std::vector<std::string> points;
-  for (int i = 1; hashed_ && i < n; ++i) {
+  for (int i = 1; hashed() && i < n; ++i) {
     unsigned __int128 whole = static_cast<unsigned __int128>(1) << 64;
     AppendBig(static_cast<uint64_t>(whole * static_cast<unsigned>(i) / static_cast<unsigned>(n)),
               &points.emplace_back());

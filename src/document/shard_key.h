@@ -21,6 +21,8 @@
 namespace terrane::document {
 
 inline constexpr size_t kHashBytes = 8;  // size of an encoded hashed field
+// MaxKey in the hashed field of a bound. It follows all keys with any hash there, because no encoding begins with 0xFF.
+inline constexpr std::string_view kAfterAllHashes = "\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF";
 
 // The only field in the key of a capped collection. No document has it: the shard gives each new one a greater key.
 inline constexpr std::string_view kInsertionField = "\x01insertion";
@@ -44,15 +46,20 @@ class ShardKeyPattern {
   ShardKeyPattern();
 
   // `spec` is BSON such as {customer: 1}, {customer: "hashed"}, {customer: "hashed", order: 1} or {"address.zip": 1,
-  // _id: 1}. kInvalidArgument: there is no field or more than 16; a value is neither 1 nor "hashed"; a field other than
-  // the first is hashed; a part of a path is empty or begins with $; or two paths overlap.
+  // _id: 1}. kInvalidArgument: there is no field or more than 16; a value is neither 1 nor "hashed"; two fields are
+  // hashed; a part of a path is empty or begins with $; or two paths overlap.
   static absl::StatusOr<ShardKeyPattern> Parse(std::string_view spec);
 
   // The spec as BSON, and as text for people: {"customer": "hashed"}.
   const std::string& spec() const { return spec_; }
   std::string ToString() const;
 
-  bool hashed() const { return hashed_; }
+  // Whether the first field is hashed. Then the keys spread evenly, whatever the values are.
+  bool hashed() const { return hashed_field_ == size_t{0}; }
+  // Its place in paths().
+  std::optional<size_t> hashed_field() const { return hashed_field_; }
+  // Whether the first fields are those of `other`, and are hashed alike. Then its bounds are bounds of this key too.
+  bool BeginsWith(const ShardKeyPattern& other) const;
   const std::vector<std::string>& paths() const { return paths_; }
   // Whether a change of the field at `path` can change the shard key. It can if one of the two lies in the other.
   bool DependsOn(std::string_view path) const;
@@ -70,7 +77,7 @@ class ShardKeyPattern {
 
   // Encodes a bound of a chunk. `bound` contains the key's fields in order. The last ones may be missing, which means
   // the smallest key that begins so. A hashed field is {$hash: "8000000000000000"}, or a value, which is then hashed.
-  // kInvalidArgument names the wrong field.
+  // MinKey and MaxKey lie before and after all hashes. kInvalidArgument names the wrong field.
   absl::StatusOr<std::string> EncodeBound(std::string_view bound) const;
 
   // The encoded key or bound as text for people, in the form that EncodeBound reads: {"customer": {"$hash":
@@ -80,7 +87,7 @@ class ShardKeyPattern {
   Targets FilterTargets(const Filter& filter) const;
 
   // Returns n - 1 bounds, in order, that divide the key space into n chunks of equal width. `n` must be at least 1.
-  // Empty if the pattern is not hashed, because the distribution of the values is unknown.
+  // Empty if the first field is not hashed, because the distribution of the values is unknown.
   std::vector<std::string> InitialSplitPoints(int n) const;
 
  private:
@@ -88,7 +95,7 @@ class ShardKeyPattern {
 
   std::string spec_;
   std::vector<std::string> paths_;
-  bool hashed_ = false;  // for the first path
+  std::optional<size_t> hashed_field_;
 };
 
 // The encoding of `_id`. It identifies a document among those with the same shard key.

@@ -15,7 +15,11 @@ constexpr std::string_view kHash = "hash:";
 constexpr std::string_view kLeast = "-inf";
 
 absl::StatusOr<std::string> ReadHash(const ShardKeyPattern& pattern, std::string_view digits) {
-  if (!pattern.hashed()) return InvalidArgument("the shard key ", pattern.ToString(), " is not hashed");
+  if (!pattern.hashed_field()) return InvalidArgument("the shard key ", pattern.ToString(), " is not hashed");
+  if (!pattern.hashed()) {
+    return InvalidArgument("the shard key ", pattern.ToString(), " does not begin with its hash. Write its fields, ",
+                           R"(and the hashed one as {"$hash": "8000000000000000"})");
+  }
   std::string padded(digits);
   for (const char c : digits) {
     if (!absl::ascii_isxdigit(static_cast<unsigned char>(c))) padded.clear();

@@ -104,6 +104,7 @@ class Call {
     bool validator = false;
     bool shard_key = false;         // documents and filters may lack it
     bool empty_timestamps = false;  // inserts and replacements leave it to the shard to fill in Timestamp(0, 0)
+    bool equal_ids = true;          // a new document may have the `_id` of one with another shard key on its shard
   };
   Waivers& waivers() const { return waivers_; }
 

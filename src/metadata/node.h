@@ -12,6 +12,8 @@
 
 #include "common/clock.h"
 #include "common/feature_level.h"
+#include "common/random.h"
+#include "metadata/catalog/entry_passes.h"
 #include "metadata/clock_judge.h"
 #include "metadata/nodes/node_registry.h"
 #include "metadata/proxy_registry.h"
@@ -69,6 +71,7 @@ class Node : public migration::MetadataGateway {
   const ProxyRegistry& proxies() const { return proxies_; }
   CommandTimes& command_times() { return command_times_; }
   ClockJudge& clock_judge() { return clock_judge_; }
+  EntryPasses& entry_passes() { return entry_passes_; }
   StreamReaders& stream_readers() { return stream_readers_; }
   migration::ShardGateway& shards() { return *shards_; }
   replication::ReplicatedLog& log() const {
@@ -111,7 +114,7 @@ class Node : public migration::MetadataGateway {
   void Propose(Term term, v1::MetadataCommand command,
                std::function<void(absl::StatusOr<v1::CommandResult>)> done) override;
   // Held from the check to the commit: alone while a collection is sharded, shared while an index is created. So no sharded
-  // collection gets a unique index without its key.
+  // collection gets a unique index without its key below feature level 20.
   std::shared_mutex& sharding_mutex() { return sharding_mutex_; }
 
  private:
@@ -128,6 +131,7 @@ class Node : public migration::MetadataGateway {
   CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};
   ClockJudge clock_judge_{this};
   StreamReaders stream_readers_;
+  EntryPasses entry_passes_{std::hash<std::string>()(NewUniqueBytes())};
   mutable std::mutex address_mutex_;
   std::string address_;  // empty: use the address in the list of members
 };

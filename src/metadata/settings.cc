@@ -104,6 +104,8 @@ const std::vector<Setting>& Settings() {
        "The balancer begins no move on a shard that has so many, 1 to 64.", CheckNumber<1, 64>},
       {balancer::kRestSetting, StrCat(kPolicy.rest.count()),
        "For how many seconds the balancer leaves a chunk after its move, 0 to 1000000.", CheckNumber<0, 1'000'000>},
+      {balancer::kSpreadSetting, "off", "Whether the balancer spreads large unsharded collections, on or off.",
+       CheckOnOrOff},
       {balancer::kWindowSetting, "", "When the balancer begins moves, in UTC, such as 22:00-06:00.", CheckWindow},
       {balancer::kCopiesSetting, "",
        "How many voters a shard needs to get chunks: 1, 3 or 5. Empty: as the data has now.", CheckCopyCount},

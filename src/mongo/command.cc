@@ -190,6 +190,7 @@ absl::Status Command::End(absl::Status status) {
 
 absl::Status Command::ReadCommonOptions() {
   call_->waivers().shard_key = true;
+  call_->waivers().equal_ids = !FollowsMongoDb();
   arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
   ReadSession();
   ReadTimes();

@@ -113,6 +113,7 @@ struct Filling {
   storage::Digest digest;              // that the stored documents would have under the old key
   std::string collision;               // names two documents with the same new key and _id
   std::map<std::string, terrane::v1::FillSender> senders = {};  // by shard: its last entry with that term and number
+  uint64_t rivals = 0;  // documents that must be gone before the switch (shard/state/rivals.h)
 };
 
 struct Pin {

@@ -42,6 +42,7 @@ v1::OwnershipState Ownership::SaveWithoutChunks() const {
     added->set_number(filling.last.second);
     storage::ToProto(filling.digest, added->mutable_digest());
     added->set_collision(filling.collision);
+    added->set_rivals(filling.rivals);
     for (const auto& [shard, sender] : filling.senders) *added->add_senders() = sender;
   }
   return state;
@@ -75,7 +76,8 @@ absl::StatusOr<Ownership> Ownership::Load(const v1::OwnershipState& state) {
                                                                .old_key = filling.old_key(),
                                                                .last = {filling.term(), filling.number()},
                                                                .digest = storage::FromProto(filling.digest()),
-                                                               .collision = filling.collision()};
+                                                               .collision = filling.collision(),
+                                                               .rivals = filling.rivals()};
     for (const v1::FillSender& sender : filling.senders())
       result.fillings_[CollectionId(filling.collection_id())].senders[sender.shard()] = sender;
   }

@@ -19,12 +19,19 @@ ShardEndpoints FromShard(const v1::Shard& shard) {
   return endpoints;
 }
 
-std::shared_ptr<const std::vector<v1::Index>> VisibleIndexes(const v1::Collection& collection) {
-  std::vector<v1::Index> visible;
-  for (const v1::Index& index : collection.indexes()) {
-    if (!index.hidden() && index.state() != v1::Index::FAILED) visible.push_back(index);
-  }
-  return visible.empty() ? nullptr : std::make_shared<const std::vector<v1::Index>>(std::move(visible));
+bool IsVisibleIndex(const v1::Index& index) {
+  return !index.hidden() && index.state() != v1::Index::FAILED;
+}
+
+bool IsAnnouncedIndex(const v1::Index& index) {
+  return index.global().stage() >= v1::GlobalIndex::ANNOUNCED;
+}
+
+std::shared_ptr<const std::vector<v1::Index>> IndexesWhere(const v1::Collection& collection,
+                                                           bool (*holds)(const v1::Index&)) {
+  std::vector<v1::Index> some;
+  std::ranges::copy_if(collection.indexes(), std::back_inserter(some), holds);
+  return some.empty() ? nullptr : std::make_shared<const std::vector<v1::Index>>(std::move(some));
 }
 
 // The routes of `old` that have a greater token than `fresh` anywhere in their range.
@@ -64,10 +71,22 @@ bool ChunkMap::IsReplaced(CollectionId id) const {
   return std::ranges::any_of(replacing_, [&](CollectionId other) { return FindCollection(other)->replaces == id; });
 }
 
+bool ChunkMap::IsInSpreadDatabase(CollectionId id) const {
+  const CollectionRoutes* const collection = spread_count_ > 0 ? FindCollection(id) : nullptr;
+  const Names* const names = collection != nullptr ? spread_.Find(BucketOf(collection->name)) : nullptr;
+  if (names == nullptr) return false;
+  const std::string_view prefix = std::string_view(collection->name).substr(0, collection->name.find('.') + 1);
+  const auto first = names->lower_bound(prefix);
+  return first != names->end() && first->first.starts_with(prefix);
+}
+
 void ChunkMap::Remove(CollectionId id) {
   const CollectionRoutes* const known = FindCollection(id);
   if (known == nullptr) return;
-  if (FindCollection(known->name) == known) names_[BucketOf(known->name)].erase(known->name);
+  if (FindCollection(known->name) == known) {
+    names_[BucketOf(known->name)].erase(known->name);
+    if (known->spread) spread_count_ -= spread_[BucketOf(known->name)].erase(known->name);
+  }
   replacing_.erase(id);
   collections_.Erase(id);
   --collection_count_;
@@ -77,6 +96,8 @@ void ChunkMap::Put(CollectionRoutes collection, bool has_name) {
   const CollectionId id = collection.id;
   Remove(id);  // it may have got another name
   if (has_name) names_[BucketOf(collection.name)][collection.name] = id;
+  if (has_name && collection.spread && spread_[BucketOf(collection.name)].emplace(collection.name, id).second)
+    ++spread_count_;
   if (collection.replaces.value() != 0) replacing_.insert(id);
   collections_[id] = std::move(collection);
   ++collection_count_;
@@ -176,11 +197,13 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection.unsharded = message.unsharded();
     collection.epoch = message.epoch();
     if (message.has_options()) collection.options = std::make_shared<v1::CollectionOptions>(message.options());
-    collection.indexes = VisibleIndexes(message);
+    collection.indexes = IndexesWhere(message, IsVisibleIndex);
+    collection.global_indexes = IndexesWhere(message, IsAnnouncedIndex);
+    collection.spread = message.spread();
     collection.replaces = CollectionId(message.replaces());
     collection.keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;
-    next->Put(std::move(collection), !is_frozen);
+    next->Put(std::move(collection), !is_frozen && message.entries_of() == 0);
   }
   for (auto& [id, chunks] : updates) {
     if (next->FindCollection(id) == nullptr) continue;  // the collection is not ready, or is being dropped

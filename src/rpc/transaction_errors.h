@@ -53,4 +53,13 @@ inline bool IsUnanswered(const absl::Status& status) {
   return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsCancelled(status);
 }
 
+// A shard's answer to a plain write that concerns other chunks too.
+inline absl::Status NeedsTransaction() {
+  return WithReason(InvalidArgument("this write needs a transaction, which its proxy has not begun"),
+                    v1::ErrorDetail::NEEDS_TRANSACTION);
+}
+inline bool AsksForTransaction(const absl::Status& status) {
+  return absl::IsInvalidArgument(status) && ReasonOf(status) == v1::ErrorDetail::NEEDS_TRANSACTION;
+}
+
 }  // namespace terrane::rpc

@@ -154,7 +154,7 @@ void ExplainScan(const Stream& stream, v1::PlanStage* stage) {
     v1::PlanStage::Bounds& bounds = *stage->add_bounds();
     bounds.set_field(EscapeBrokenUtf8(scan.parts[i].path));
     const Intervals& values = scan.bounds[i].values;
-    if (i < stream.fixed_parts && !scan.hashed) {
+    if (i < stream.fixed_parts && i < scan.hashed_part.value_or(SIZE_MAX)) {
       const auto first = [&](size_t count) {
         return scan.index != nullptr ? FirstStoredParts(stream.prefix, scan.parts, count)
                                      : FirstParts(stream.prefix, scan.parts, count);

@@ -29,7 +29,7 @@ struct Scan {
 
   std::optional<size_t> ranked_part;  // that has the terms of $text, or the cells of $near
                                       // Only for the documents:
-  bool hashed = false;                // the first part
+  std::optional<size_t> hashed_part;
   size_t key_parts = 0;
   std::vector<KeyRange> keys;
   Intervals ids;

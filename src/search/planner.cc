@@ -148,7 +148,7 @@ class Planner {
       const std::optional<Streams> streams = StreamsOf(scan, {query_.sort});
       if (!streams || streams->sorted_parts < query_.sort.parts().size()) continue;
       const size_t fixed = streams->fixed_parts;
-      if (scan->index == nullptr && fixed > 0) continue;
+      if (scan->index == nullptr && (fixed > 0 || scan->hashed_part)) continue;
       std::vector<document::SortOrder::Part> parts;
       for (size_t i = fixed; i < scan->parts.size() && scan->HasOrder(i); ++i) parts.push_back(scan->parts[i]);
       for (document::SortOrder::Part& part : parts) part.descending = part.descending != streams->backward;
@@ -259,7 +259,9 @@ class Planner {
     if (query_.distinct.empty() || sorted()) return;
     const auto part = static_cast<size_t>(
         std::ranges::find(scan->parts, query_.distinct, &document::SortOrder::Part::path) - scan->parts.begin());
-    if (part == scan->parts.size() || (scan->index == nullptr && (scan->hashed || query_.distinct == "_id"))) return;
+    if (part == scan->parts.size() ||
+        (scan->index == nullptr && (part >= scan->hashed_part.value_or(SIZE_MAX) || query_.distinct == "_id")))
+      return;
     if (!scan->HasOrder(part) || !plans_.collation.is_simple() || document::HasNumber(query_.distinct)) return;
     if (scan->HasArrays(part) && (query_.needs != Query::Needs::kDistinctElements || !MeetsAllElements(*scan, part)))
       return;

@@ -106,16 +106,34 @@ std::vector<std::string> Combined(const std::vector<std::string>& prefixes, cons
   return longer;
 }
 
-std::string HashOf(const document::ShardKeyPattern& shard_key, std::string_view encoded) {
-  return shard_key.EncodeField(0, document::DecodeKey(&encoded).value_or(document::Value()));
+std::string HashOf(const document::ShardKeyPattern& shard_key, size_t part, std::string_view encoded) {
+  return shard_key.EncodeField(part, document::DecodeKey(&encoded).value_or(document::Value()));
+}
+
+// Only single values say anything about their hashes.
+void HashPart(const document::ShardKeyPattern& shard_key, size_t part, Scan* scan) {
+  scan->hashed_part = part;
+  scan->unordered |= 1U << part;
+  if (Intervals& values = scan->stored[part]; ArePoints(values)) {
+    for (Interval& point : values) {
+      point.min = HashOf(shard_key, part, point.min);
+      point.max = point.min + '\xFF';
+    }
+    std::ranges::sort(values, {}, &Interval::min);
+    values.erase(std::unique(values.begin(), values.end()), values.end());
+  } else if (values != AllValues()) {
+    values = AllValues();
+    scan->tight = false;
+  }
 }
 
 // For a scan whose `keys` are whole shard keys, and whose ids are points.
 void NameDocuments(const document::ShardKeyPattern& shard_key, size_t id_part, Scan* scan) {
   auto& named = scan->named.emplace();
   if (id_part == 0 && scan->key_parts == 1) {
-    for (const Interval& id : scan->ids) named.emplace_back(scan->hashed ? HashOf(shard_key, id.min) : id.min, id.min);
-    if (scan->hashed) std::ranges::sort(named);
+    for (const Interval& id : scan->ids)
+      named.emplace_back(shard_key.hashed() ? HashOf(shard_key, 0, id.min) : id.min, id.min);
+    if (shard_key.hashed()) std::ranges::sort(named);
   } else if (id_part == scan->key_parts && (scan->keys.size() == 1 || scan->ids.size() == 1)) {
     for (const KeyRange& key : scan->keys) {
       for (const Interval& id : scan->ids) named.emplace_back(key.min, id.min);
@@ -266,7 +284,6 @@ SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Con
   const Conditions pointers = PointersTo(collated);
   const Conditions& conditions = asked.is_simple() ? all : pointers;
   auto scan = std::make_shared<Scan>();
-  scan->hashed = shard_key.hashed();
   scan->key_parts = shard_key.paths().size();
   for (const std::string& path : shard_key.paths()) scan->parts.push_back({path});
   const auto id_part = static_cast<size_t>(std::ranges::find(shard_key.paths(), "_id") - shard_key.paths().begin());
@@ -277,14 +294,7 @@ SharedScan ScanOfDocuments(const document::ShardKeyPattern& shard_key, const Con
   for (const Bounds& bounds : scan->bounds) scan->stored.push_back(bounds.values);
   scan->ids = scan->stored[id_part];
   if (!asked.is_simple() && !shard_key.by_insertion()) scan->unordered = PartsWithText(*scan);
-  if (Intervals& first = scan->stored[0]; scan->hashed && ArePoints(first)) {
-    for (Interval& point : first) point = {.min = HashOf(shard_key, point.min), .point = true};
-    std::ranges::sort(first, {}, &Interval::min);
-    first.erase(std::unique(first.begin(), first.end()), first.end());
-  } else if (scan->hashed && first != AllValues()) {
-    first = AllValues();
-    scan->tight = false;
-  }
+  if (const auto hashed = shard_key.hashed_field()) HashPart(shard_key, *hashed, scan.get());
   if (SetKeys(scan.get()) == scan->key_parts && ArePoints(scan->ids)) NameDocuments(shard_key, id_part, scan.get());
   if (scan->ids.empty()) scan->keys.clear();
   scan->helps = scan->keys.size() != 1 || scan->keys[0] != KeyRange();
@@ -352,7 +362,7 @@ std::optional<Streams> StreamsOf(SharedScan scan, const TotalOrder& order) {
     streams.prefixes = Combined(streams.prefixes, values);
   }
   if (!wanted.empty()) {
-    if (first == scan->parts.size() || (first == 0 && scan->hashed)) return std::nullopt;
+    if (first == scan->parts.size()) return std::nullopt;
     if (!MeetsAllElements(*scan, first)) scan = WithAllElements(*scan, first);
     streams.backward = scan->parts[first].descending != wanted[0].descending;
   }

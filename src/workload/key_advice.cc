@@ -6,7 +6,11 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "common/strings.h"
 #include "document/builder.h"
+#include "document/collation.h"
 #include "document/extended_json.h"
 #include "workload/filter_shape.h"
 
@@ -117,7 +121,89 @@ void JudgeQueries(const document::ShardKeyPattern& key, const QueryList& queries
   judgement->to_all.resize(std::min(judgement->to_all.size(), kShownOfEach));
 }
 
+bool IsUniqueIndex(const v1::Index& index) {
+  return index.unique() && index.state() != v1::Index::FAILED;
+}
+
+bool NamesId(const v1::QueryShape::Conditions& conditions) {
+  return Has(conditions.equal(), "_id") || Has(conditions.among(), "_id");
+}
+
+bool NamesUniqueValue(const v1::Collection& collection, const v1::QueryShape& shape) {
+  const auto parse = [](std::string_view bson) {
+    return document::Collation::FromBson(bson).value_or(document::Collation());
+  };
+  const document::Collation collation = shape.collation().empty()
+                                            ? parse(collection.options().collation())
+                                            : parse(document::DocumentFromJson(shape.collation()).value_or(""));
+  return std::ranges::any_of(collection.indexes(), [&](const v1::Index& index) {
+    for (const document::Field& field : document::Fields(index.key())) {
+      if (!Has(shape.conditions().equal(), std::string(field.name))) return false;
+    }
+    return IsUniqueIndex(index) && parse(index.collation()) == collation;
+  });
+}
+
+std::string PercentOfCalls(int64_t part, int64_t all) {
+  const double percent = 100 * Share(static_cast<size_t>(part), static_cast<size_t>(all));
+  return part > 0 && percent < 1 ? "under 1 %" : absl::StrFormat("%.0f %%", percent);
+}
+
+std::string CostOfAskingAll(std::vector<const v1::QueryStatistics*> queries, int64_t all) {
+  if (all == 0) return "No request for it is known, so the cost for its queries is not either.";
+  if (queries.empty()) return StrCat("None of its ", all, " known requests will ask all shards.");
+  std::ranges::stable_sort(queries, std::greater(), [](const auto* one) { return one->figures().calls(); });
+  int64_t calls = 0;
+  std::vector<std::string> shapes;
+  for (const v1::QueryStatistics* const query : queries) {
+    calls += query->figures().calls();
+    if (shapes.size() == kShownOfEach) continue;
+    const v1::QueryShape& shape = query->shape();
+    shapes.push_back(StrCat(shape.operation(), " ", shape.filter().empty() ? "{}" : Excerpt(shape.filter()),
+                            shape.collation().empty() ? "" : " with a collation", " (",
+                            PercentOfCalls(query->figures().calls(), all), ")"));
+  }
+  return StrCat("Of its ", all, " known requests, ", PercentOfCalls(calls, all),
+                " name neither _id nor a unique value, and will ask all shards: ", absl::StrJoin(shapes, ", "), ".");
+}
+
 }  // namespace
+
+std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, const QueryList& queries) {
+  int64_t all = 0, inserts = 0, by_value = 0;
+  std::vector<const v1::QueryStatistics*> to_all;
+  for (const v1::QueryStatistics& query : queries) {
+    const v1::QueryShape& shape = query.shape();
+    const int64_t calls = query.figures().calls();
+    all += calls;
+    if (NamesId(shape.conditions()) ||
+        (!shape.alternatives().empty() && std::ranges::all_of(shape.alternatives(), NamesId)))
+      continue;
+    if (Inserts(query)) {
+      inserts += calls;
+    } else if (NamesUniqueValue(collection, shape)) {
+      by_value += calls;
+    } else if (calls > 0) {
+      to_all.push_back(&query);
+    }
+  }
+  std::vector<std::string> costs = {CostOfAskingAll(std::move(to_all), all)};
+  if (by_value > 0)
+    costs.push_back(
+        StrCat("Requests by a unique value (", PercentOfCalls(by_value, all), ") will ask up to two shards."));
+  std::vector<std::string> unique;
+  for (const v1::Index& index : collection.indexes()) {
+    if (IsUniqueIndex(index) && (!document::FindDirect(index.key(), "_id") || !index.collation().empty()))
+      unique.push_back(Excerpt(index.name()));
+  }
+  if (!unique.empty()) {
+    costs.push_back(
+        StrCat("A write that takes a value of ", absl::StrJoin(unique, " or "), " will commit on two shards",
+               unique.size() > 1 ? " or more" : "",
+               inserts > 0 ? StrCat("; inserts are ", PercentOfCalls(inserts, all), " of its requests.") : "."));
+  }
+  return costs;
+}
 
 KeyJudgement JudgeKey(const document::ShardKeyPattern& key, const v1::Collection& collection,
                       const std::vector<std::string>& sample, const QueryList& queries) {
@@ -126,7 +212,7 @@ KeyJudgement JudgeKey(const document::ShardKeyPattern& key, const v1::Collection
   JudgeQueries(key, queries, &judgement);
   for (const v1::Index& index : collection.indexes()) {
     const auto has = [&](const std::string& path) { return document::FindDirect(index.key(), path).has_value(); };
-    if (index.unique() && index.state() != v1::Index::FAILED && !std::ranges::all_of(key.paths(), has))
+    if (IsUniqueIndex(index) && !std::ranges::all_of(key.paths(), has))
       judgement.unique_indexes.push_back(index.name());
   }
   return judgement;

@@ -34,7 +34,7 @@ ARROWS = {
     "migration": ["rpc"],
     "balancer": ["common"],
     "node_planner": ["common"],
-    "metadata": ["replication", "migration", "balancer", "node_planner", "health", "access", "query"],
+    "metadata": ["replication", "migration", "balancer", "node_planner", "health", "access", "query", "routing"],
     "proxy": ["query", "routing", "health", "access"],
     "mongo": ["proxy"],
     "console": ["proxy", "web"],

@@ -171,7 +171,8 @@ Schema SchemaOf(const v1::CollectionInfo& collection, const Plan& plan) {
                 .options = record.options(),
                 .gate = record.write_gate(),
                 .documents = collection.documents()};
-  if (!record.unsharded() && !schema.is_capped()) schema.shard_key = schema.copied_shard_key = record.shard_key();
+  if (!record.unsharded() && !record.spread() && !schema.is_capped())
+    schema.shard_key = schema.copied_shard_key = record.shard_key();
   for (const v1::Index& index : record.indexes()) {
     const bool is_of_id = index.name() == document::IdIndex().name();
     schema.has_id_index = schema.has_id_index || is_of_id;

@@ -72,7 +72,8 @@ Suitability SuitabilityOf(const Paths& paths, const PathOf& path_of, const Narro
 Suitability SuitabilityOfDocuments(const ShardKeyPattern& shard_key, const NarrowedFields& fields) {
   std::vector<std::string_view> paths(shard_key.paths().begin(), shard_key.paths().end());
   if (std::ranges::find(paths, "_id") == paths.end()) paths.emplace_back("_id");
-  if (shard_key.hashed() && fields.Of(paths[0]) == Narrowing::kRange) return {};
+  if (const auto hashed = shard_key.hashed_field(); hashed && fields.Of(paths[*hashed]) == Narrowing::kRange)
+    paths.resize(*hashed);
   return SuitabilityOf(paths, std::identity(), fields);
 }
 

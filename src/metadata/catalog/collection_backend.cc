@@ -342,7 +342,10 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
 };
 
 CollectionBackend::CollectionBackend(Node* node)
-    : loop_(std::make_shared<Loop>(node)), indexes_(std::make_unique<IndexBackend>(node)), resharder_(node) {}
+    : loop_(std::make_shared<Loop>(node)),
+      indexes_(std::make_unique<IndexBackend>(node)),
+      resharder_(node),
+      global_indexes_(node, indexes_.get()) {}
 CollectionBackend::~CollectionBackend() {
   Stop();
 }
@@ -350,14 +353,17 @@ void CollectionBackend::StartLeading(Term term) {
   loop_->Post([term](Loop& loop) { loop.StartLeading(term); });
   indexes_->StartLeading(term);
   resharder_.Lead(term);
+  global_indexes_.Lead(true);
 }
 void CollectionBackend::StopLeading() {
   loop_->Post([](Loop& loop) { loop.StopLeading(); });
   indexes_->StopLeading();
   resharder_.Lead(std::nullopt);
+  global_indexes_.Lead(false);
 }
 void CollectionBackend::Changed(std::vector<uint32_t> collections) {
   loop_->Post([](Loop& loop) { loop.Look(); });
+  if (!collections.empty()) global_indexes_.Changed();
   indexes_->Changed(std::move(collections));
   resharder_.Changed();
 }
@@ -368,6 +374,7 @@ void CollectionBackend::GiveUp(CollectionId id, std::function<void(std::string)>
   loop_->Post([id, done = std::move(done)](Loop& loop) { loop.GiveUp(id.value(), done); });
 }
 void CollectionBackend::Stop() {
+  global_indexes_.Stop();
   loop_->Stop();
   indexes_->Stop();
   resharder_.Stop();

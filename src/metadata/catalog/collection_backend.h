@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/ids.h"
+#include "metadata/catalog/global_index_loop.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/reshard/resharder.h"
 
@@ -41,6 +42,7 @@ class CollectionBackend {
   std::shared_ptr<Loop> loop_;
   std::unique_ptr<IndexBackend> indexes_;
   Resharder resharder_;
+  GlobalIndexLoop global_indexes_;
 };
 
 }  // namespace terrane::metadata

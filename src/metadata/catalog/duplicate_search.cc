@@ -7,8 +7,11 @@
 #include <utility>
 
 #include "common/polling.h"
+#include "document/builder.h"
 #include "metadata/catalog/collection_steps.h"
+#include "metadata/catalog/global_index_loop.h"
 #include "metadata/node.h"
+#include "metadata/state/global_indexes.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
 #include "migration/stages.h"
@@ -95,6 +98,31 @@ std::optional<std::vector<std::string>> SearchDuplicates(Node& node, const v1::C
     // With very many chunks, the questions would keep the shards from searching.
     std::this_thread::sleep_for(std::max<std::chrono::nanoseconds>(PauseBetweenLooks(now - began), now - asked));
   }
+}
+
+std::optional<std::vector<std::string>> SearchGlobalDuplicates(Node& node, const v1::Collection& collection,
+                                                               const v1::Index& index, const std::string& search_id,
+                                                               MonotonicTime until) {
+  EntryPasses::Progress progress;
+  for (const MonotonicTime began = node.clock()->Now();;) {
+    if (!LacksEntries(index))
+      progress = AskForPass(node, collection, index, v1::EntryWork::FILL, StrCat("search ", search_id));
+    if (progress.is_done) break;
+    const MonotonicTime now = node.clock()->Now();
+    if (now >= until || PresentCopies(node, collection).empty() || !node.CheckLeader().ok()) return std::nullopt;
+    std::this_thread::sleep_for(PauseBetweenLooks(now - began));
+  }
+  std::map<std::string, document::ArrayBuilder> by_entry;
+  std::set<std::pair<std::string_view, std::string_view>> named;
+  for (const v1::EntryReport::Duplicate& pair : progress.duplicates) {
+    for (const document::Field& id : document::Fields(pair.ids())) {
+      if (named.emplace(pair.entry(), id.value.bytes()).second) by_entry[pair.entry()].Add(id.value);
+    }
+  }
+  std::vector<std::string> groups;
+  groups.reserve(by_entry.size());
+  for (const auto& [entry, ids] : by_entry) groups.push_back(ids.Finish());
+  return groups;
 }
 
 }  // namespace terrane::metadata

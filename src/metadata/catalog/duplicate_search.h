@@ -24,6 +24,11 @@ class Node;
 std::optional<std::vector<std::string>> SearchDuplicates(Node& node, const v1::Collection& collection, uint32_t index,
                                                          const std::string& search_id, MonotonicTime until);
 
+// The same for a global index. Each document gets the entries that it lacks, so without duplicates they are complete.
+std::optional<std::vector<std::string>> SearchGlobalDuplicates(Node& node, const v1::Collection& collection,
+                                                               const v1::Index& index, const std::string& search_id,
+                                                               MonotonicTime until);
+
 // Whether each key is in one of the ranges.
 bool CoverAllKeys(std::vector<KeyRange> ranges);
 

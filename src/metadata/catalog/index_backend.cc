@@ -13,6 +13,7 @@
 #include "common/timer.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
+#include "metadata/state/global_indexes.h"
 #include "migration/limits.h"
 
 namespace terrane::metadata {
@@ -262,6 +263,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
           }
         }
       }
+      if (end->problem().empty() && LacksEntries(index)) continue;
       building->proposing = true;
       node_->Propose(term_, std::move(command),
                      [self = weak_from_this(), id](const absl::StatusOr<v1::CommandResult>& result) {
@@ -272,6 +274,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
                      });
       return;  // the next index follows after the answer
     }
+    if (UnreadyGlobalIndex(entry.record) != nullptr) return;  // its next stage is a new revision
     done_[id] = building->schema_revision;
     building_.erase(id);
     std::lock_guard lock(mutex_);

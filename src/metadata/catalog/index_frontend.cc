@@ -11,9 +11,11 @@
 #include "document/shard_key.h"
 #include "document/utf8.h"
 #include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/global_index_loop.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/global_indexes.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
@@ -114,25 +116,18 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
   index.clear_id();
   index.clear_state();
   index.clear_problem();
+  index.clear_global();
   index.set_format(key.format());
   return index;
 }
 
-absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index) {
-  if ((!index.unique() && !index.prepare_unique()) || collection.unsharded()) return absl::OkStatus();
-  if (!index.collation().empty()) {
-    return InvalidArgument(
-        "a unique index of a sharded collection must have the collation simple: texts that are equal in another one "
-        "can be on different shards");
-  }
-  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(collection.shard_key()));
-  TERRANE_ASSIGN_OR_RETURN(const auto key, document::IndexKey::Of(index));
-  for (const std::string& path : pattern.paths()) {
-    if (std::ranges::count(key.parts(), path, &document::IndexKey::Part::path) > 0 && !key.GeoPartOf(path)) continue;
-    return InvalidArgument("a unique index of a sharded collection must contain the shard key, ", pattern.ToString(),
-                           ": documents with other keys can be on other shards. Unsharded collections can have any");
-  }
-  return absl::OkStatus();
+absl::Status CheckUnique(const Node& node, const v1::Collection& collection, const v1::Index& index) {
+  if ((!index.unique() && !index.prepare_unique()) || collection.unsharded() ||
+      ContainsShardKey(index, collection.shard_key()) || node.CheckLevel(kVersion02Level).ok())
+    return absl::OkStatus();
+  return InvalidArgument("a unique index of a sharded collection must contain the shard key, ",
+                         document::ToRelaxedJson(collection.shard_key()),
+                         ", and have the collation simple, until `terrane upgrade finish`");
 }
 
 absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key) {
@@ -144,10 +139,10 @@ absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std
   sharded.set_shard_key(shard_key);
   for (const v1::Index& index : sharded.indexes()) {
     if (index.name() == "_id_" && !index.collation().empty()) continue;  // it will no longer be unique
-    if (index.state() == v1::Index::FAILED || CheckUnique(sharded, index).ok()) continue;
+    if (index.state() == v1::Index::FAILED || CheckUnique(node, sharded, index).ok()) continue;
     return FailedPrecondition(name, " has the unique index ", index.name(), ", which does not contain the shard key",
                               index.collation().empty() ? ". " : " with the collation simple. ",
-                              "Several shards cannot enforce it; drop it first");
+                              "Run `terrane upgrade finish`, or drop it first");
   }
   return absl::OkStatus();
 }
@@ -163,7 +158,7 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
     index.set_collation(collection->options().collation());
     TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index));
   }
-  TERRANE_RETURN_IF_ERROR(CheckUnique(*collection, index));
+  TERRANE_RETURN_IF_ERROR(CheckUnique(node, *collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
   // Terrane creates `_id_` and `_time_` by itself.
@@ -221,11 +216,16 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
   for (const v1::Index& index : collection->indexes()) {
     v1::IndexInfo* info = response.add_indexes();
     *info->mutable_index() = index;
-    if (index.state() != v1::Index::BUILDING || !progress) continue;
+    if ((index.state() != v1::Index::BUILDING && !LacksEntries(index)) || !progress) continue;
     info->set_documents(progress->documents);
     info->set_documents_added(progress->added);
     info->set_left_ms(progress->left_ms);
     info->set_waiting(progress->waiting);
+    if (!LacksEntries(index)) continue;
+    const EntryPasses::Progress filling = ProgressOfFilling(node, *collection, index);
+    info->set_documents_added(std::min(progress->added, filling.seen));
+    info->clear_left_ms();
+    if (!filling.problem.empty()) info->set_waiting(filling.problem);
   }
   return response;
 }

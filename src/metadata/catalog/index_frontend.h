@@ -12,13 +12,12 @@ namespace terrane::metadata {
 class IndexBackend;
 class Node;
 
-// kInvalidArgument: the index is unique, but documents with equal values can be in different chunks of the collection.
-absl::Status CheckUnique(const v1::Collection& collection, const v1::Index& index);
-
-// Returns when the index is registered. kInvalidArgument: the definition is wrong, or the index cannot be unique because
-// documents with the same value can be on different shards. kAlreadyExists with INDEX_CONFLICT.
-// Refuses a shard key (BSON) under which a unique index of the collection would compare only the documents of one chunk.
+// kInvalidArgument: the index would have to be global, and the feature level does not allow that yet.
+absl::Status CheckUnique(const Node& node, const v1::Collection& collection, const v1::Index& index);
+// The same for the indexes that the collection has, under this shard key (BSON).
 absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std::string& shard_key);
+
+// Returns when the index is registered. kInvalidArgument: the definition is wrong. kAlreadyExists with INDEX_CONFLICT.
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool* pool,
                                                     const v1::CreateIndexRequest& request, MonotonicTime deadline);
 // Returns when the shards have dropped it too, or after 3 s. kNotFound with NO_SUCH_INDEX.

@@ -17,6 +17,7 @@
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/catalog/kind_options.h"
 #include "metadata/node.h"
+#include "metadata/state/global_indexes.h"
 #include "query/pipeline.h"
 #include "rpc/status.h"
 
@@ -99,13 +100,13 @@ absl::Status CompleteOptions(const v1::Collection& present, bool creates, v1::Co
   return options->has_view_on() || options->has_pipeline() ? CompleteView(present, options) : absl::OkStatus();
 }
 
-absl::Status CheckUniqueChange(const v1::Collection& present, v1::Index index, const v1::IndexChange& change) {
+absl::Status CheckUniqueChange(v1::Index index, const v1::IndexChange& change) {
   if (index.state() != v1::Index::READY) return FailedPrecondition("the index ", index.name(), " is not ready");
   if (index.unique() || (!change.unique() && !change.prepare_unique())) return absl::OkStatus();
   if (change.unique() && !index.prepare_unique())
     return OptionConflict("an index can become unique only after prepareUnique, which refuses new duplicates");
   index.set_prepare_unique(true);
-  TERRANE_RETURN_IF_ERROR(CheckUnique(present, index));
+
   return CompleteIndex(std::move(index)).status();
 }
 
@@ -119,7 +120,7 @@ absl::Status CheckIndexChange(const v1::Collection& present, const v1::IndexChan
     return OptionConflict("an index cannot stop being unique and be prepared for it in one change");
   const auto found = std::ranges::find(present.indexes(), change.name(), &v1::Index::name);
   if (found == present.indexes().end()) return absl::OkStatus();
-  if (is_about_unique) TERRANE_RETURN_IF_ERROR(CheckUniqueChange(present, *found, change));
+  if (is_about_unique) TERRANE_RETURN_IF_ERROR(CheckUniqueChange(*found, change));
   if (!change.has_expire_after_seconds()) return absl::OkStatus();
   v1::Index changed = *found;
   changed.set_expire_after_seconds(change.expire_after_seconds());
@@ -155,7 +156,9 @@ absl::StatusOr<v1::ConfigureCollectionResponse> SearchBeforeUnique(Node& node,
   const MonotonicTime until =
       request.dry_run() ? std::min<MonotonicTime>(deadline, node.clock()->Now() + kLongestDryRun) : deadline;
   const std::string id = request.request_id().empty() ? NewUniqueBytes() : request.request_id();
-  const std::optional<std::vector<std::string>> duplicates = SearchDuplicates(node, present, index->id(), id, until);
+  const std::optional<std::vector<std::string>> duplicates =
+      index->has_global() ? SearchGlobalDuplicates(node, present, *index, id, until)
+                          : SearchDuplicates(node, present, index->id(), id, until);
   response.set_searching(!duplicates);
   if (duplicates) response.mutable_duplicates()->Add(duplicates->begin(), duplicates->end());
   return response;
@@ -225,6 +228,21 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
   return created.collection();
 }
 
+// A global index refuses new duplicates only when it has its entries.
+absl::Status AwaitEntries(Node& node, const v1::ConfigureCollectionRequest& request, MonotonicTime deadline) {
+  const auto has_them = [&request](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(request.name());
+    const auto waits = [&request](const v1::Index& index) {
+      return index.name() == request.index().name() && LacksEntries(index);
+    };
+    return entry == nullptr || std::ranges::none_of(entry->record.indexes(), waits);
+  };
+  if (node.machine().WaitUntil(std::min<MonotonicTime>(deadline, node.clock()->Now() + kOptionsPatience), has_them))
+    return absl::OkStatus();
+  return Unavailable("index ", request.index().name(),
+                     " is still becoming global; repeat the command to wait for that");
+}
+
 absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& backend,
                                              const v1::ConfigureCollectionRequest& request, uint64_t searched_revision,
                                              MonotonicTime deadline) {
@@ -251,6 +269,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   if (!configure.has_options() && !configure.has_index() && request.writer() == 0) return present;
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   one_at_a_time.unlock();
+  if (request.index().prepare_unique()) TERRANE_RETURN_IF_ERROR(AwaitEntries(node, request, deadline));
   const uint64_t revision = result.collection().schema_revision();
   if (revision == result.revision() && revision != present.schema_revision())
     node.proxies().AwaitConfirmations(revision, kOptionsPatience);

@@ -15,9 +15,11 @@
 #include "common/status.h"
 #include "common/units.h"
 #include "metadata/catalog/collection_frontend.h"
+#include "metadata/health/verify_entries.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/global_indexes.h"
 #include "rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
@@ -65,22 +67,10 @@ class ReplicaVerification {
 
   absl::Status Run(const v1::VerifyCollectionRequest& request) {
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline_));
-    for (std::optional<std::string> next = ""; next;) {
-      v1::Chunk chunk;
-      absl::Status status;
-      for (int tries = 0; tries < kTriesForAChunk; ++tries) {
-        if (over_()) return absl::CancelledError("the client has gone, or this node is shutting down");
-        if (!LookUp(request.collection(), *next, &chunk)) return NoSuchCollection(node_, request.collection());
-        status = VerifyChunk(chunk);
-        if (status.ok()) VerifyIndexes(chunk, request.repair());
-        if (!absl::IsUnavailable(status)) break;
-        std::this_thread::sleep_for(kBetweenTriesForAChunk);
-      }
-      if (absl::IsFailedPrecondition(status) || absl::IsDeadlineExceeded(status)) return status;
-      if (!status.ok()) Report(StrCat("chunk ", Where(chunk), " could not be verified: ", MessageOf(status)));
-      ++chunks_;
-      Tell(v1::CheckEvent::PROGRESS, StrCat(FormatCount(documents_), " documents"));
-      next = chunk.range().unbounded() ? std::nullopt : std::optional(chunk.range().max());
+    TERRANE_RETURN_IF_ERROR(VerifyChunks(request.collection(), request.repair()));
+    for (const v1::Collection collection = collection_; const v1::Index& index : collection.indexes()) {
+      if (index.unique() && index.global().stage() == v1::GlobalIndex::READY)
+        TERRANE_RETURN_IF_ERROR(VerifyGlobal(collection, index, request.repair()));
     }
     for (const auto& [shard, replicas] : damaged_) {
       if (request.repair()) Repair(shard, replicas);
@@ -90,6 +80,46 @@ class ReplicaVerification {
   }
 
  private:
+  absl::Status VerifyChunks(const std::string& name, bool repairs) {
+    for (std::optional<std::string> next = ""; next;) {
+      v1::Chunk chunk;
+      absl::Status status;
+      for (int tries = 0; tries < kTriesForAChunk; ++tries) {
+        if (over_()) return absl::CancelledError("the client has gone, or this node is shutting down");
+        if (!LookUp(name, *next, &chunk)) return NoSuchCollection(node_, name);
+        status = VerifyChunk(chunk);
+        if (status.ok()) VerifyIndexes(chunk, repairs);
+        if (!absl::IsUnavailable(status)) break;
+        std::this_thread::sleep_for(kBetweenTriesForAChunk);
+      }
+      if (absl::IsFailedPrecondition(status) || absl::IsDeadlineExceeded(status)) return status;
+      if (!status.ok()) Report(StrCat("chunk ", Where(chunk), " could not be verified: ", MessageOf(status)));
+      ++chunks_;
+      Tell(v1::CheckEvent::PROGRESS, StrCat(FormatCount(documents_), " documents"));
+      next = chunk.range().unbounded() ? std::nullopt : std::optional(chunk.range().max());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status VerifyGlobal(const v1::Collection& collection, const v1::Index& index, bool repairs) {
+    const std::pair counted(chunks_, documents_);
+    TERRANE_RETURN_IF_ERROR(VerifyChunks(NameOfEntries(index.global().entries()), repairs));
+    std::tie(chunks_, documents_) = counted;
+    collection_ = collection;
+    int64_t told = 0;
+    const auto goes_on = [&](int64_t seen) {
+      if (std::exchange(told, seen) != seen)
+        Tell(v1::CheckEvent::PROGRESS, StrCat("index ", index.name(), ": ", FormatCount(seen), " documents"));
+      return over_() ? absl::CancelledError("the client has gone, or this node is shutting down") : absl::OkStatus();
+    };
+    const absl::StatusOr<std::vector<std::string>> findings = VerifyEntries(node_, collection, index, repairs, goes_on);
+    if (absl::IsCancelled(findings.status())) return findings.status();
+    if (!findings.ok())
+      Report(StrCat("index ", index.name(), " could not be verified: ", MessageOf(findings.status())));
+    for (const std::string& finding : findings.value_or(std::vector<std::string>())) Report(finding);
+    return absl::OkStatus();
+  }
+
   bool LookUp(const std::string& name, const std::string& key, v1::Chunk* chunk) {
     return node_.Read([&](const State& state) {
       const State::CollectionEntry* const entry = state.FindCollection(name);

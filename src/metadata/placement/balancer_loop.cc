@@ -12,6 +12,8 @@
 #include "metadata/node.h"
 #include "metadata/placement/fold_steps.h"
 #include "metadata/placement/lost_chunks.h"
+#include "metadata/placement/spreading.h"
+#include "metadata/state/global_indexes.h"
 #include "migration/ranges.h"
 #include "rpc/status.h"
 
@@ -170,7 +172,13 @@ bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Ru
   std::vector<Step> waiting;
   bool has_begun = false;
   bool waits = false;
+  // A spread may build indexes, which is about as much work as a move.
+  int64_t spreads = std::ranges::count(survey.snapshot.collections, true, &balancer::Collection::waits);
   for (const Step& step : *steps) {
+    if (step.kind == Step::Kind::kSpread) {
+      if (spreads++ < survey.policy.moves_in_cluster) BeginSpread(survey, step);
+      continue;
+    }
     if (step.kind == Step::Kind::kSplit) {
       BeginSplit(survey, step);
       continue;
@@ -259,6 +267,15 @@ absl::Status BalancerLoop::BeginMove(const Survey& survey, const Step& step, Run
   return absl::OkStatus();
 }
 
+void BalancerLoop::BeginSpread(const Survey& survey, const Step& step) {
+  std::string note = NoteOf(survey, step) + ".";
+  for (const std::string& cost : survey.CostsOf(step)) StrAppend(&note, " ", cost);
+  const v1::Collection& collection = survey.collections[survey.snapshot.chunks[step.chunk].collection];
+  const absl::Status spread = SpreadAsPlanned(node_, collection, note, node_.clock()->Now() + kTimeForAStep);
+  LogInfo("balancer", spread.ok() ? "has spread a collection" : "could not spread a collection",
+          {{"step", note}, {"status", spread}});
+}
+
 void BalancerLoop::BeginSplit(const Survey& survey, const Step& step) {
   std::lock_guard lock(mutex_);
   const balancer::Chunk& seen = survey.snapshot.chunks[step.chunk];
@@ -276,7 +293,8 @@ void BalancerLoop::BeginSplit(const Survey& survey, const Step& step) {
     const bool lasts =
         absl::IsDataLoss(split) || absl::IsInvalidArgument(split) || absl::IsInternal(split) ||
         (absl::IsFailedPrecondition(split) && rpc::ReasonOf(split) != v1::ErrorDetail::MIGRATION_CONFLICT);
-    if (lasts) surveyor_.NoteIndivisible({chunk.collection_id(), chunk.range().min()});
+    if (lasts && !WaitsForGlobalIndexes(CollectionToPlace(node_, request.collection()).value_or(v1::Collection())))
+      surveyor_.NoteIndivisible({chunk.collection_id(), chunk.range().min()});
     std::lock_guard done(mutex_);
     splitting_.erase(chunk.shard());
     poked_ = poked_ || split.ok();

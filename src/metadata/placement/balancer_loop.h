@@ -55,6 +55,7 @@ class BalancerLoop {
   // Waits a moment for moves to be committed, and removes them. Returns false if none was, or one was aborted.
   bool AwaitTurn(Running* running);
   absl::Status BeginMove(const Survey& survey, const balancer::Step& step, Running* running);
+  void BeginSpread(const Survey& survey, const balancer::Step& step);
   void BeginSplit(const Survey& survey, const balancer::Step& step);
   // The chunk as the state has it now. kAborted: it has changed since the survey.
   absl::StatusOr<v1::Chunk> Unchanged(const Survey& survey, balancer::ChunkIndex index);

@@ -8,8 +8,10 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
+#include "metadata/placement/spreading.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/global_indexes.h"
 #include "metadata/state/resharding.h"
 #include "migration/coordinator.h"
 #include "migration/ranges.h"
@@ -224,6 +226,10 @@ ChunkFrontend::SplitAnswer ChunkFrontend::RunSplit(const v1::Chunk& chunk, const
   if (locked.copy_id() != chunk.copy_id() || !migration::SameRange(locked.range(), chunk.range())) {
     return Aborted("chunk ", range, " was split or moved meanwhile");
   }
+  TERRANE_ASSIGN_OR_RETURN(const v1::Collection collection, CollectionToPlace(*node_, request.collection()));
+  if (WaitsForGlobalIndexes(collection))
+    return FailedPrecondition("the unique indexes of ", collection.name(),
+                              " are still becoming global; split its chunk afterwards");
   v1::SplitChunkStep step;
   step.set_collection_id(chunk.collection_id());
   *step.mutable_range() = chunk.range();

@@ -61,9 +61,28 @@ void AddShards(const Survey& survey, const balancer::Plan& plan, v1::PlacementPl
   }
 }
 
+v1::PlannedStep ReportStep(const Survey& survey, const balancer::Step& step) {
+  using Kind = balancer::Step::Kind;
+  const balancer::Chunk& chunk = survey.snapshot.chunks[step.chunk];
+  v1::PlannedStep shown;
+  if (step.kind == Kind::kSplit) shown.set_kind(v1::PlannedStep::SPLIT);
+  if (step.kind == Kind::kMerge) shown.set_kind(v1::PlannedStep::MERGE);
+  if (step.kind == Kind::kSpread) shown.set_kind(v1::PlannedStep::SPREAD);
+  if (step.goal == balancer::Goal::kZone) shown.set_goal(v1::PlannedStep::ZONE);
+  if (step.goal == balancer::Goal::kDrain) shown.set_goal(v1::PlannedStep::DRAIN);
+  shown.set_collection(survey.collections[chunk.collection].name());
+  *shown.mutable_range() = survey.RangeOf(step.chunk);
+  shown.set_source(survey.snapshot.shards[chunk.shard].name);
+  if (step.kind == Kind::kMove || step.kind == Kind::kMerge) shown.set_target(survey.snapshot.shards[step.target].name);
+  shown.set_bytes(chunk.bytes);
+  shown.set_text(StrCat(survey.NameOf(step.chunk), " ", balancer::Describe(survey.snapshot, survey.policy, step)));
+  for (std::string& cost : survey.CostsOf(step)) shown.add_costs(std::move(cost));
+  return shown;
+}
+
 }  // namespace
 
-v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan) {
+v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan, std::string_view collection) {
   using Kind = balancer::Step::Kind;
   v1::PlacementPlan report;
   report.set_balancer(survey.policy.Describe(survey.wall));
@@ -76,18 +95,14 @@ v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan) {
     report.set_move_bytes(report.move_bytes() + (step.kind == Kind::kMove ? chunk.bytes : 0));
     report.set_splits(report.splits() + (step.kind == Kind::kSplit ? 1 : 0));
     report.set_merges(report.merges() + (step.kind == Kind::kMerge ? 1 : 0));
-    if (report.steps_size() == kStepsInAReport) continue;
-    v1::PlannedStep& shown = *report.add_steps();
-    if (step.kind != Kind::kMove)
-      shown.set_kind(step.kind == Kind::kSplit ? v1::PlannedStep::SPLIT : v1::PlannedStep::MERGE);
-    shown.set_collection(survey.collections[chunk.collection].name());
-    *shown.mutable_range() = survey.RangeOf(step.chunk);
-    shown.set_source(survey.snapshot.shards[chunk.shard].name);
-    if (step.kind != Kind::kSplit) shown.set_target(survey.snapshot.shards[step.target].name);
-    shown.set_bytes(chunk.bytes);
-    shown.set_text(StrCat(survey.NameOf(step.chunk), " ", balancer::Describe(survey.snapshot, survey.policy, step)));
+    report.set_spreads(report.spreads() + (step.kind == Kind::kSpread ? 1 : 0));
+    const bool is_wanted = collection.empty() || survey.collections[chunk.collection].name() == collection;
+    if (is_wanted && report.steps_size() < kStepsInAReport) *report.add_steps() = ReportStep(survey, step);
   }
   for (std::string& warning : survey.Warnings(plan)) report.add_warnings(std::move(warning));
+  for (const balancer::Collection& each : survey.snapshot.collections) {
+    if (each.waits) report.add_warnings(each.name + " has no steps until its unique indexes have become global");
+  }
   if (!survey.snapshot.unsettled.empty()) report.add_warnings(survey.snapshot.unsettled);
   return report;
 }

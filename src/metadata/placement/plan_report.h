@@ -6,7 +6,8 @@
 
 namespace terrane::metadata {
 
-v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan);
+// With `collection`, it lists only the steps of that one.
+v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan, std::string_view collection = "");
 
 // Adds empty shards with disks like that of the first one.
 void ImagineShards(int count, Survey* survey);

@@ -9,7 +9,9 @@
 #include "document/shard_key.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
+#include "metadata/placement/spreading.h"
 #include "metadata/range_text.h"
+#include "metadata/state/global_indexes.h"
 #include "metadata/state/resharding.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
@@ -71,6 +73,12 @@ std::vector<const v1::ChunkMeasure*> MeasuresOf(const v1::MeasureResponse& repor
   return {};
 }
 
+// ObjectIds and dates begin with their time.
+bool IsKeyWithTime(const v1::Collection& collection, const std::string& key) {
+  const std::string text = KeyText(collection, key);
+  return text.starts_with(R"({"_id": {"$oid")") || text.starts_with(R"({"_id": {"$date")");
+}
+
 }  // namespace
 
 // Adds what the state has to one survey.
@@ -103,6 +111,7 @@ class Surveyor::Reader {
     for (const auto& [id, entry] : state.collections()) {
       if (entry.record.state() == v1::Collection::READY) AddCollection(entry.record);
     }
+    TieEntriesToOwners();
     snapshot_.chunks.reserve(state.chunk_count());
     if (!state.lost_chunks().empty()) snapshot_.unsettled = "the chunks of a dead shard are being replaced";
   }
@@ -136,6 +145,8 @@ class Surveyor::Reader {
     if (50 * unknown_.size() > snapshot_.shards.size())
       snapshot_.unsettled = StrCat("the balancer waits for figures of shard ", *unknown_.begin());
     surveyor_.loads_ = std::move(loads_);
+    WatchLoads();
+    WatchGrowth();
   }
 
  private:
@@ -146,8 +157,65 @@ class Surveyor::Reader {
     collection.name = record.name();
     collection.hashed = pattern.ok() && pattern->hashed();
     collection.unsharded = record.unsharded();
+    if (record.unsharded()) collection.stays_whole = WhyBalancerKeepsWhole(record);
+    collection.spread = record.spread();
+    collection.entries = record.entries_of() != 0;
+    collection.waits = WaitsForGlobalIndexes(record);
+    collection.off = record.balancing().off();
+    collection.never_merge = record.balancing().never_merge();
+    collection.chunk_bytes = record.balancing().chunk_bytes();
     for (const v1::Zone& zone : record.zones())
       collection.zones.push_back({migration::FromProto(zone.range()), zone.name()});
+  }
+
+  void TieEntriesToOwners() {
+    const std::vector<v1::Collection>& all = survey_.collections;
+    for (const v1::Collection& owner : all) {
+      for (const v1::Index& index : owner.indexes()) {
+        if (!index.has_global()) continue;
+        const auto entries = std::ranges::lower_bound(all, index.global().entries(), {}, &v1::Collection::id);
+        if (entries == all.end() || entries->id() != index.global().entries()) continue;
+        survey_.titles[entries->id()] =
+            StrCat("the unique index ", index.name(), " of ", owner.name(), " (", entries->name(), ")");
+        if (owner.balancing().off()) snapshot_.collections[static_cast<size_t>(entries - all.begin())].off = true;
+      }
+    }
+  }
+
+  void WatchLoads() {
+    const MonotonicTime now = surveyor_.node_.clock()->Now();
+    auto earlier = std::exchange(surveyor_.busy_since_, {});
+    for (const balancer::Chunk& chunk : snapshot_.chunks) {
+      balancer::Collection& collection = snapshot_.collections[chunk.collection];
+      if (!collection.unsharded || chunk.load < static_cast<float>(survey_.policy.least_load)) continue;
+      const uint32_t id = survey_.collections[chunk.collection].id();
+      const MonotonicTime since = earlier.try_emplace(id, now).first->second;
+      surveyor_.busy_since_[id] = since;
+      collection.long_busy = now - since >= survey_.policy.rest;
+    }
+  }
+
+  void WatchGrowth() {
+    auto earlier = std::exchange(surveyor_.growth_, {});
+    int64_t bytes = 0;
+    bool is_measured = true;
+    for (balancer::ChunkIndex i = 0; i < snapshot_.chunks.size(); ++i) {
+      const balancer::Chunk& chunk = snapshot_.chunks[i];
+      balancer::Collection& collection = snapshot_.collections[chunk.collection];
+      if (!collection.spread) continue;
+      is_measured = is_measured && !chunk.busy && snapshot_.shards[chunk.shard].answers;
+      if (snapshot_.HasNext(i)) {
+        bytes += chunk.bytes;
+        continue;
+      }
+      const v1::Collection& record = survey_.collections[chunk.collection];
+      balancer::GrowthWatch& watch = surveyor_.growth_[record.id()] = std::move(earlier[record.id()]);
+      if (is_measured) watch.Add({.border = chunk.min, .before = bytes, .last = chunk.bytes});
+      collection.ascending =
+          watch.ascending() || chunk.shape == balancer::Shape::kWandering || IsKeyWithTime(record, chunk.min);
+      bytes = 0;
+      is_measured = true;
+    }
   }
 
   // Adds a shard that was removed, or has registered since ReadShards.
@@ -227,7 +295,9 @@ class Surveyor::Reader {
 
 balancer::Policy PolicyOf(const Node& node) {
   return node.Read([](const State& state) {
-    return balancer::ReadPolicy([&](const std::string& name) { return state.Setting(name); });
+    balancer::Policy policy = balancer::ReadPolicy([&](const std::string& name) { return state.Setting(name); });
+    policy.spreads = policy.spreads && state.feature_level() >= kVersion02Level;
+    return policy;
   });
 }
 
@@ -246,6 +316,7 @@ absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {
   const Measures measures = MeasureShards(node_, std::move(names), deadline);
   Survey survey;
   survey.policy = PolicyOf(node_);
+  survey.queries_of = queries_of_;
   survey.wall = node_.clock()->Wall();
   std::lock_guard lock(mutex_);
   std::erase_if(indivisible_until_, [&](const auto& entry) { return entry.second < node_.clock()->Now(); });
@@ -271,8 +342,15 @@ v1::KeyRange Survey::RangeOf(balancer::ChunkIndex chunk) const {
 
 std::string Survey::NameOf(balancer::ChunkIndex chunk) const {
   const v1::Collection& collection = collections[snapshot.chunks[chunk].collection];
-  return collection.unsharded() ? collection.name()
-                                : StrCat(collection.name(), " ", RangeText(collection, RangeOf(chunk)));
+  if (collection.unsharded()) return collection.name();
+  const auto title = titles.find(collection.id());
+  return StrCat(title == titles.end() ? collection.name() : title->second, " ", RangeText(collection, RangeOf(chunk)));
+}
+
+std::vector<std::string> Survey::CostsOf(const balancer::Step& step) const {
+  if (step.kind != balancer::Step::Kind::kSpread) return {};
+  const v1::Collection& collection = collections[snapshot.chunks[step.chunk].collection];
+  return workload::CostsOfSpreading(collection, queries_of(collection.name()));
 }
 
 std::vector<std::string> Survey::Warnings(const balancer::Plan& plan) const {

@@ -1,6 +1,7 @@
 // Makes the planner's snapshot from the metadata state and from what the shards measure.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <mutex>
 #include <set>
@@ -9,12 +10,16 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "balancer/growth_watch.h"
 #include "balancer/planner.h"
 #include "common/clock.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "terrane/v1/metadata_state.pb.h"
+#include "workload/key_advice.h"
 
 namespace terrane::metadata {
+
+using QueriesOfCollection = std::function<workload::QueryList(const std::string& name)>;
 
 // The state may have changed while this was made. So each command that follows from it names its preconditions.
 struct Survey {
@@ -28,10 +33,14 @@ struct Survey {
   std::map<balancer::ChunkIndex, uint64_t> folding;       // the moves of folds that can still be aborted
   std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
   std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves
+  std::map<uint32_t, std::string> titles;                 // by id: which index a hidden collection serves
+  QueriesOfCollection queries_of;
 
   v1::KeyRange RangeOf(balancer::ChunkIndex chunk) const;
   // shop.orders [-inf, {"k": 10})
   std::string NameOf(balancer::ChunkIndex chunk) const;
+  // None unless the step is a spread.
+  std::vector<std::string> CostsOf(const balancer::Step& step) const;
   // Sentences about hot keys, and about chunks that should move and cannot.
   std::vector<std::string> Warnings(const balancer::Plan& plan) const;
 };
@@ -47,22 +56,27 @@ std::pair<int64_t, int64_t> DiskOf(const v1::ShardStatistics& statistics, const 
 class Surveyor {
  public:
   // Both must outlive this object.
-  Surveyor(Node* node, const ChunkFrontend* chunks) : node_(*node), chunks_(*chunks) {}
+  Surveyor(Node* node, const ChunkFrontend* chunks, QueriesOfCollection queries_of)
+      : node_(*node), chunks_(*chunks), queries_of_(std::move(queries_of)) {}
 
   // Blocks while it asks the shards. kFailedPrecondition: the cluster's feature level is too low.
   absl::StatusOr<Survey> Take(MonotonicTime deadline);
   // A split of the chunk has failed, and would fail again. It is not tried for some minutes.
   void NoteIndivisible(const ChunkFrontend::ChunkName& chunk);
+  const QueriesOfCollection& queries_of() const { return queries_of_; }
 
  private:
   class Reader;
 
   Node& node_;
   const ChunkFrontend& chunks_;
+  const QueriesOfCollection queries_of_;
   std::mutex mutex_;
   // The last known loads. A chunk keeps its load after a move, until its new shard has measured it.
   std::map<ChunkFrontend::ChunkName, float> loads_;
   std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_;
+  std::map<uint32_t, MonotonicTime> busy_since_;      // by id of an unsharded collection
+  std::map<uint32_t, balancer::GrowthWatch> growth_;  // by id of a spread one
 };
 
 }  // namespace terrane::metadata

@@ -1,5 +1,6 @@
 #include "metadata/reshard/reshard_frontend.h"
 
+#include <algorithm>
 #include <mutex>
 #include <utility>
 
@@ -9,6 +10,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/node.h"
+#include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/resharder.h"
 #include "metadata/state/resharding.h"
 #include "rpc/retry_id_lifetime.h"
@@ -19,10 +21,46 @@ namespace {
 // Proxies hold a request for 5 s, and the commit and a failover need a part of that.
 constexpr int64_t kLongestReshardPauseMs = 2000;
 constexpr int64_t kLongestKeepMs = int64_t{24} * 3600 * 1000;
+constexpr int kMostZonesOfAResharding = 1000;
+
+absl::Status CheckFieldsFitKind(const v1::ReshardRequest& request) {
+  if (!v1::ReshardingKind_IsValid(request.kind()))
+    return InvalidArgument("kind is ", static_cast<int>(request.kind()), ", which this version does not know");
+  const bool cuts = request.chunks() != 0 || !request.split_points().empty() || !request.zones().empty();
+  if (request.kind() == v1::REFINE && (cuts || !request.shards().empty()))
+    return InvalidArgument("a refined key keeps its chunks, so give no chunks, split_points, shards or zones");
+  if (request.kind() == v1::UNSHARD && (cuts || request.shards_size() > 1))
+    return InvalidArgument(
+        "an unsharded collection has one chunk, so give at most one shard, and no chunks, split_points or zones");
+  if (request.kind() == v1::UNSHARD && !request.shard_key().empty() && request.shard_key() != UnshardedKey())
+    return InvalidArgument("an unsharded collection has no shard_key");
+  if (request.kind() != v1::UNSHARD && request.shard_key().empty()) return InvalidArgument("shard_key is missing");
+  if (request.shards_size() > kMaxChunks / kChunksPerShard)
+    return InvalidArgument("shards: at most ", kMaxChunks / kChunksPerShard);
+  return absl::OkStatus();
+}
+
+absl::Status SortAndCheckZones(google::protobuf::RepeatedPtrField<v1::Zone>* zones) {
+  if (zones->size() > kMostZonesOfAResharding) return InvalidArgument("zones: at most ", kMostZonesOfAResharding);
+  std::sort(zones->pointer_begin(), zones->pointer_end(),
+            [](const v1::Zone* a, const v1::Zone* b) { return a->range().min() < b->range().min(); });
+  const v1::Zone* before = nullptr;
+  for (const v1::Zone& zone : *zones) {
+    const v1::KeyRange& range = zone.range();
+    if (zone.name().empty()) return InvalidArgument("zones: a name is empty");
+    if (!range.unbounded() && range.max() <= range.min())
+      return InvalidArgument("zones: a range of ", zone.name(), " has no keys: its end must be after its beginning");
+    if (before != nullptr && (before->range().unbounded() || before->range().max() > range.min()))
+      return InvalidArgument("zones: ranges of ", before->name(), " and ", zone.name(), " overlap");
+    before = &zone;
+  }
+  return absl::OkStatus();
+}
 
 absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& request) {
-  if (request.shard_key().empty()) return InvalidArgument("shard_key is missing");
-  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ReadShardKey(request.shard_key()));
+  TERRANE_RETURN_IF_ERROR(CheckFieldsFitKind(request));
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern,
+                           ReadShardKey(request.kind() == v1::UNSHARD ? UnshardedKey() : request.shard_key()));
   // With a hashed key, this checks only the numbers.
   TERRANE_RETURN_IF_ERROR(SplitPoints(request.chunks(), request.split_points(), {}, /*shards=*/1).status());
   if (request.max_pause_ms() < 0 || request.max_pause_ms() > kLongestReshardPauseMs)
@@ -30,6 +68,10 @@ absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& reques
   if (request.keep_old_ms() < 0 || request.keep_old_ms() > kLongestKeepMs)
     return InvalidArgument("keep_old_ms must lie between 0 and ", kLongestKeepMs, " (a day)");
   v1::Resharding wanted;
+  wanted.set_kind(request.kind());
+  *wanted.mutable_shards() = request.shards();
+  *wanted.mutable_zones() = request.zones();
+  TERRANE_RETURN_IF_ERROR(SortAndCheckZones(wanted.mutable_zones()));
   wanted.set_new_key(pattern.spec());
   wanted.set_allow_missing_key(request.allow_missing_key());
   wanted.set_chunks(request.chunks());
@@ -62,6 +104,8 @@ absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::Resha
   TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
   const std::unique_lock no_index_meanwhile(node.sharding_mutex());
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(
+      node.Read([&](const State& state) { return CheckPlacesOfResharding(state, start.wanted()); }));
   TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), start.wanted().new_key()));
   return CommitForResharding(node, request.name(), request.request_id(), std::move(command), deadline);
 }

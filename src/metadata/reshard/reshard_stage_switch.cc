@@ -79,6 +79,8 @@ absl::Status ReshardStep::Switch() {
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::SWITCHING));
   absl::StatusOr<v1::MetadataCommand::AdvanceResharding> proof = FenceAndProve();
   if (proof.ok()) return Advance(v1::Resharding::SWITCHED, *std::move(proof));
+  // Duplicates show only behind the fences, so no later step would meet them.
+  if (absl::IsInvalidArgument(proof.status())) return proof.status();
   v1::MetadataCommand::AdvanceResharding failure;
   failure.set_reason(std::string(MessageOf(proof.status())));
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::CATCHING_UP, std::move(failure)));

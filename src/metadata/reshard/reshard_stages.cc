@@ -6,19 +6,15 @@
 
 #include "common/logging.h"
 #include "common/status.h"
-#include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/collection_steps.h"
-#include "metadata/reshard/reshard_plan.h"
+#include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_step.h"
-#include "metadata/shard_reports.h"
 #include "metadata/state/resharding.h"
-#include "migration/stages.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
 namespace {
 
-constexpr int64_t kSampledKeys = 10'000;
 constexpr std::chrono::seconds kTimeForReshardBarrier(2);
 
 bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, WallTime now) {
@@ -30,17 +26,6 @@ bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, Wal
     const v1::Shard* const shard = state.FindShard(chunk.second.shard());
     return shard == nullptr || shard->has_drain();
   });
-}
-
-absl::Status CheckIsAtRest(const State& state, const v1::Collection& collection) {
-  for (const auto& [id, move] : state.migrations()) {
-    if (move.collection_id() == collection.id() && !migration::IsEnded(migration::StageOf(move)))
-      return Unavailable("move ", id, move.paused() ? " is paused" : " has not ended");
-  }
-  for (const v1::Index& index : collection.indexes()) {
-    if (index.state() == v1::Index::BUILDING) return Unavailable("index ", index.name(), " is being built");
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace
@@ -98,7 +83,7 @@ absl::Status ReshardStep::Run() {
 }
 
 absl::Status ReshardStep::Advance(v1::Resharding::Stage to, v1::MetadataCommand::AdvanceResharding details) {
-  details.set_collection_id(carrier_);
+  details.set_collection_id(carrier_.id());
   details.set_id(record_.id());
   details.set_from(record_.stage());
   details.set_attempt(record_.attempt());
@@ -147,7 +132,7 @@ ReshardStep::Questions ReshardStep::ForShardsOf(uint32_t collection, v1::Reshard
 
 absl::Status ReshardStep::CheckStillWanted() const {
   const bool wanted = node_.Read([&](const State& state) {
-    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(carrier_));
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(carrier_.id()));
     if (entry == nullptr || !IsBeingResharded(entry->record)) return false;
     const v1::Resharding& now = entry->record.resharding();
     return now.id() == record_.id() && now.stage() == record_.stage() && !now.stopped();
@@ -157,54 +142,6 @@ absl::Status ReshardStep::CheckStillWanted() const {
 
 migration::Limits ReshardStep::LimitsOfMoves() const {
   return migration::ReadLimits([this](const std::string& name) { return node_.Setting(name); });
-}
-
-absl::Status ReshardStep::Prepare() {
-  std::vector<v1::Chunk> chunks;
-  TERRANE_RETURN_IF_ERROR(node_.Read([&](const State& state) {
-    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(record_.source()));
-    if (entry == nullptr) return Aborted("the collection was dropped");
-    for (const auto& [min, chunk] : entry->chunks) chunks.push_back(chunk);
-    return CheckIsAtRest(state, entry->record);
-  }));
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards, ShardsForChunks(node_, Soon()));
-  const ShardReports reports = DescribeShards(node_, Soon());
-  int64_t documents = 0;
-  for (const v1::Chunk& chunk : chunks) {
-    const auto report = reports.find(chunk.shard());
-    if (report == reports.end() || !report->second.ok())
-      return Unavailable("shard ", chunk.shard(), " does not answer");
-    documents += SumOf(PartsOf(*report->second, chunk.copy_id(), chunk.range())).documents().count();
-  }
-  progress_.set_documents_total(documents);
-  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(record_.new_key()));
-  std::vector<std::string> points;
-  if (pattern.hashed() || !record_.split_points().empty()) {
-    TERRANE_ASSIGN_OR_RETURN(points, SplitPoints(record_.chunks(), record_.split_points(), pattern, shards.size()));
-  } else {
-    TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> keys, SampleKeys());
-    const int wanted = record_.chunks() > 0 ? record_.chunks() : static_cast<int>(shards.size()) * kChunksPerShard;
-    points = SplitPointsOfSample(std::move(keys), wanted);
-  }
-  v1::MetadataCommand::AdvanceResharding target;
-  target.mutable_shards()->Add(shards.begin(), shards.end());
-  target.mutable_split_points()->Add(points.begin(), points.end());
-  return Advance(v1::Resharding::CREATING, std::move(target));
-}
-
-absl::StatusOr<std::vector<std::string>> ReshardStep::SampleKeys() {
-  std::vector<std::string> keys;
-  v1::ReadRekeyedRequest request;
-  request.set_kind(v1::ReadRekeyedRequest::SAMPLE);
-  request.set_every(progress_.documents_total() / std::max<int64_t>(kSampledKeys, int64_t{10} * record_.chunks()));
-  for (std::optional<v1::Chunk> chunk = SourceChunkFrom(""); chunk;) {
-    TERRANE_RETURN_IF_ERROR(CheckStillWanted());
-    TERRANE_ASSIGN_OR_RETURN(const v1::RekeyedPage page, ReadChunk(*chunk, request));
-    for (const v1::Change& change : page.changes()) keys.push_back(change.shard_key());
-    request.set_resume(page.resume());
-    if (page.done()) chunk = chunk->range().unbounded() ? std::nullopt : SourceChunkFrom(chunk->range().max());
-  }
-  return keys;
 }
 
 absl::Status ReshardStep::Create() {
@@ -218,8 +155,9 @@ absl::Status ReshardStep::Create() {
   const MonotonicTime deadline = Soon() + static_cast<int64_t>(chunks.size()) * kTimeForEachChunk;
   TERRANE_RETURN_IF_ERROR(calls_.Ask(chunks, deadline).status());
   TERRANE_RETURN_IF_ERROR(calls_.Ask(ForShardsOf(record_.target(), v1::ReshardEntry::BEGIN_FILLING), Soon()).status());
-  if (relays_) {
-    // A leader of an older version may take over, and would switch without building them.
+  // A leader of an older version may take over, and would switch without building them. And ids that are equal under a
+  // collation are found as they arrive, by the index `_id_`.
+  if (relays_ || GainsCollatedIds(carrier_)) {
     TERRANE_ASSIGN_OR_RETURN(const std::string building, BuildIndexes());
     if (!building.empty()) return Unavailable(building);
   }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "document/shard_key.h"
 #include "metadata/reshard/reshard_calls.h"
 #include "migration/limits.h"
 
@@ -15,7 +16,7 @@ class ReshardStep {
  public:
   // `collection` carries the record.
   ReshardStep(ReshardCalls* calls, const v1::Collection& collection)
-      : calls_(*calls), node_(calls->node()), carrier_(collection.id()), record_(collection.resharding()) {}
+      : calls_(*calls), node_(calls->node()), carrier_(collection), record_(collection.resharding()) {}
 
   // kInvalidArgument, kOutOfRange and DIGEST_MISMATCH say that the resharding cannot succeed.
   absl::Status Run();
@@ -37,10 +38,14 @@ class ReshardStep {
   // kAborted if an operator has stopped or cancelled the resharding since the step began.
   absl::Status CheckStillWanted() const;
   migration::Limits LimitsOfMoves() const;
-  absl::Status Prepare();
-  absl::StatusOr<std::vector<std::string>> SampleKeys();
   absl::Status Create();
   absl::Status End(v1::ReshardEntry::Kind kind, v1::Resharding::Stage next);
+
+  // reshard_stage_prepare.cc
+  absl::Status Prepare();
+  absl::StatusOr<std::vector<std::string>> ChooseShards();
+  absl::StatusOr<std::vector<std::string>> ChooseSplitPoints(const document::ShardKeyPattern& pattern, size_t shards);
+  absl::StatusOr<std::vector<std::string>> SampleKeys();
 
   // reshard_stage_copy.cc
   // The first old chunk that begins at or after `min`; nullopt: there is none.
@@ -78,7 +83,7 @@ class ReshardStep {
 
   ReshardCalls& calls_;
   Node& node_;
-  const uint32_t carrier_;  // id of the collection with the record
+  const v1::Collection carrier_;  // the collection with the record
   const bool relays_ = !node_.CheckLevel(kDirectReshardingLevel).ok();
   v1::Resharding record_;
   v1::ReshardingProgress& progress_ = *record_.mutable_progress();

@@ -22,8 +22,11 @@ v1::Catalog CatalogOf(const State& state) {
   catalog.set_cluster(state.cluster());
   catalog.set_feature_level(state.feature_level());
   for (const auto& [id, entry] : state.collections()) {
-    if (entry.record.state() != v1::Collection::READY) continue;
-    (*catalog.add_collections() = entry.record).clear_resharding();
+    // A restore makes the entries of global indexes anew.
+    if (entry.record.state() != v1::Collection::READY || entry.record.entries_of() != 0) continue;
+    v1::Collection& saved = *catalog.add_collections() = entry.record;
+    saved.clear_resharding();
+    for (v1::Index& index : *saved.mutable_indexes()) index.clear_global();
     for (const auto& [min, chunk] : entry.chunks) *catalog.add_chunks() = chunk;
   }
   for (const auto& [name, user] : state.users()) *catalog.add_users() = user;
@@ -46,6 +49,9 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, Collec
   v1::MetadataCommand::CreateCollection& create = *command.mutable_create_collection();
   create.set_name(request.name());
   create.set_shard_key(pattern.spec());
+  if (request.spread() && pattern.spec() != UnshardedKey())
+    return InvalidArgument("spread: the shard key must be {_id: 1}");
+  create.set_spread(request.spread());
   for (const v1::Chunk& chunk : request.chunks()) {
     if (!create.shards().empty()) create.add_split_points(chunk.range().min());
     create.add_shards(chunk.shard());

@@ -47,7 +47,9 @@ void AddNamesInScope(const State& state, std::string_view scope, uint64_t from, 
     if (IsInScope(change->name(), scope)) ids.insert(change->collection_id());
   }
   for (const auto& [id, entry] : state.collections()) {
-    if (entry.record.state() != v1::Collection::DROPPING && IsInScope(entry.record.name(), scope)) ids.insert(id);
+    if (entry.record.state() != v1::Collection::DROPPING && entry.record.entries_of() == 0 &&
+        IsInScope(entry.record.name(), scope))
+      ids.insert(id);
   }
   for (auto change = first; change != changes.end(); ++change) {
     if (!ids.contains(change->collection_id())) continue;

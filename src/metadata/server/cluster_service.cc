@@ -402,7 +402,7 @@ class ClusterService::Impl {
         slow_("admin-slow", kSlowThreads),
         collections_(node, backend, pool, &executor_),
         chunks_(node, coordinator),
-        surveyor_(node, &chunks_),
+        surveyor_(node, &chunks_, [this](const std::string& name) { return workload_.QueriesOf(name); }),
         balancer_(node, &chunks_, &surveyor_),
         node_loop_(node, &surveyor_, pool),
         cluster_(node, &chunks_, &balancer_, &node_loop_, pool, &executor_, &slow_),

@@ -55,6 +55,7 @@ void LeaderTasks::NameCluster(Term term) {
   if (node_.options().feature_level >= kVersion02Level) {
     set(kCertificatesSetting, kBoundCertificates);
     set(kCompatibilitySetting, kCompatibleWithMongoDb);
+    set(balancer::kSpreadSetting, "on");
   }
   v1::MetadataCommand command;
   command.mutable_initialize_cluster()->set_cluster(cluster_.empty() ? NewUniqueId() : cluster_);

@@ -168,6 +168,15 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* TakeEntryWork(grpc::CallbackServerContext* context, const v1::EntryReport* report,
+                                          v1::EntryWork* work) override {
+    return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      *work = node_.entry_passes().Exchange(*report, node_.clock()->Now());
+      return absl::OkStatus();
+    });
+  }
+
   grpc::ServerUnaryReactor* ReplicaSetHeartbeat(grpc::CallbackServerContext* context,
                                                 const v1::ReplicaSetHeartbeatRequest* request,
                                                 v1::ReplicaSetView* response) override {

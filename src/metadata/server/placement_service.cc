@@ -9,6 +9,7 @@
 #include "metadata/node.h"
 #include "metadata/placement/plan_report.h"
 #include "metadata/placement/shard_frontend.h"
+#include "metadata/placement/spreading.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "rpc/unary.h"
@@ -39,6 +40,7 @@ std::vector<std::string> ShardsOfZone(const State& state, const std::string& zon
 absl::Status CheckMayLeave(const State& state, const std::string& shard, const std::string& zone) {
   if (ShardsOfZone(state, zone) != std::vector{shard}) return absl::OkStatus();
   for (const auto& [id, entry] : state.collections()) {
+    if (entry.record.state() == v1::Collection::DROPPING) continue;
     if (std::ranges::count(entry.record.zones(), zone, &v1::Zone::name) == 0) continue;
     return FailedPrecondition(shard, " is the last shard of zone ", zone, ", which has a range of ",
                               entry.record.name(), ". First tag another shard, or unset the range (terrane zone list)");
@@ -73,6 +75,17 @@ class PlacementService final : public v1::Placement::CallbackService {
   Reactor* SetZone(Context* context, const v1::SetZoneRequest* request, v1::SetZoneResponse* response) override {
     return Serve(context, response,
                  [=, this](MonotonicTime deadline) { return Poked(ChangeZone(*request, deadline)); });
+  }
+  Reactor* ConfigureBalancing(Context* context, const v1::ConfigureBalancingRequest* request,
+                              v1::ConfigureBalancingResponse* response) override {
+    return Serve(context, response,
+                 [=, this](MonotonicTime deadline) { return Poked(SetBalancingOptions(node_, *request, deadline)); });
+  }
+  Reactor* SpreadCollection(Context* context, const v1::SpreadCollectionRequest* request,
+                            v1::SpreadCollectionResponse* response) override {
+    return Serve(context, response, [=, this](MonotonicTime deadline) {
+      return SpreadByHand(node_, surveyor_.queries_of(), *request, deadline);
+    });
   }
   Reactor* TagShard(Context* context, const v1::TagShardRequest* request, v1::TagShardResponse* response) override {
     return Serve(context, response,
@@ -113,8 +126,9 @@ class PlacementService final : public v1::Placement::CallbackService {
     if (request.added_shards() < 0 || request.added_shards() > kMostImaginedShards)
       return InvalidArgument("added_shards must lie between 0 and ", kMostImaginedShards);
     TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor_.Take(deadline));
+    if (!request.collection().empty()) TERRANE_RETURN_IF_ERROR(CollectionToPlace(node_, request.collection()).status());
     ImagineShards(request.added_shards(), &survey);
-    return ReportPlan(survey, balancer::MakePlan(survey.snapshot, survey.policy));
+    return ReportPlan(survey, balancer::MakePlan(survey.snapshot, survey.policy), request.collection());
   }
 
   absl::StatusOr<v1::ExplainChunkResponse> Explain(const v1::ExplainChunkRequest& request, MonotonicTime deadline) {
@@ -133,6 +147,11 @@ class PlacementService final : public v1::Placement::CallbackService {
     const balancer::Plan plan = balancer::MakePlan(survey.snapshot, survey.policy);
     for (std::string& sentence : balancer::Explain(survey.snapshot, survey.policy, plan, index))
       response.add_sentences(std::move(sentence));
+    if (const auto step = std::ranges::find(plan.steps, index, &balancer::Step::chunk); step != plan.steps.end()) {
+      for (std::string& cost : survey.CostsOf(*step)) response.add_sentences(std::move(cost));
+    }
+    if (const auto title = survey.titles.find(wanted.first); title != survey.titles.end())
+      response.add_sentences(StrCat("It has entries of ", title->second, "."));
     if (balancer::HasHotKey(survey.snapshot, survey.policy, index)) {
       response.add_sentences(StrCat(
           "The hot key is ", KeyText(survey.collections[chunks[index].collection], survey.load_keys.at(index)), "."));

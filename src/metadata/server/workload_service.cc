@@ -214,4 +214,16 @@ grpc::Service* WorkloadService::reports() {
   return &impl_->reports;
 }
 
+workload::QueryList WorkloadService::QueriesOf(const std::string& collection) {
+  workload::QueryList queries;
+  const TallyOfLeader::Use copy = [&](ClusterTally& sum) {
+    for (const auto& [key, query] : sum.tally().queries()) {
+      if (query.shape().collection() == collection) *queries.Add() = query;
+    }
+    return absl::OkStatus();
+  };
+  impl_->leader.With(copy).IgnoreError();
+  return queries;
+}
+
 }  // namespace terrane::metadata

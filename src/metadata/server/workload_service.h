@@ -3,8 +3,10 @@
 #pragma once
 
 #include <memory>
+#include <string>
 
 #include "common/executor.h"
+#include "workload/key_advice.h"
 
 namespace grpc {
 class Service;
@@ -23,6 +25,8 @@ class WorkloadService {
 
   grpc::Service* service();
   grpc::Service* reports();
+  // None if this node does not lead.
+  workload::QueryList QueriesOf(const std::string& collection);
 
  private:
   class Impl;

@@ -1,4 +1,5 @@
 // Commands for collections and their chunks.
+#include "metadata/state/global_indexes.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -77,10 +78,11 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateCollection& comm
   TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
   v1::Collection& record =
       AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points()).record;
+  record.set_spread(command.spread());
   CloseForWriter(command.writer(), &record);
   *out_.result.mutable_collection() = record;
   NoteSchemaChange(out_.result.collection(), v1::SchemaChange::CREATE);
-  NoteSchemaChange(out_.result.collection(), v1::SchemaChange::SHARD);
+  if (!command.spread()) NoteSchemaChange(out_.result.collection(), v1::SchemaChange::SHARD);
   return absl::OkStatus();
 }
 
@@ -97,8 +99,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionReady& comma
   // A collection gives way to this one, which has another shard key.
   if (record.replaces() != 0) {
     const uint32_t replaced = record.replaces();
-    NoteSchemaChange(
-        record, state_.collections_[replaced].record.unsharded() ? v1::SchemaChange::SHARD : v1::SchemaChange::RESHARD);
+    const v1::Collection& old = state_.collections_[replaced].record;
+    if (!old.spread() || !record.unsharded())
+      NoteSchemaChange(record, (old.unsharded() || old.spread()) && !record.unsharded() ? v1::SchemaChange::SHARD
+                                                                                        : v1::SchemaChange::RESHARD);
     record.set_state(v1::Collection::READY);  // so that it is not dropped together with the other one
     Drop(replaced, Ending::kReplaced);
     state_.names_[record.name()] = record.id();
@@ -118,6 +122,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropCollection& comman
                   StrCat("no collection ", command.name()));
   }
   const uint32_t id = name->second;
+  if (state_.collections_[id].record.entries_of() != 0 && state_.UsedEntries().contains(id))
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " belongs to a unique index; drop that instead"));
   TERRANE_RETURN_IF_ERROR(CheckWriter(state_.collections_[id].record, command.writer()));
   Change();
   Drop(id, command.ends_database() ? Ending::kDroppedWithDatabase : Ending::kDropped);
@@ -133,7 +140,7 @@ uint32_t Transition::ReplacementOf(uint32_t id) const {
 }
 
 void Transition::NoteNameChange(const v1::Collection& collection, v1::NameChange change) {
-  if (!ServesStreams()) return;
+  if (!ServesStreams() || collection.entries_of() != 0) return;
   std::deque<v1::NameChange>& changes = state_.name_changes_;
   const uint64_t last = changes.empty() ? state_.names_known_after_ : changes.back().hybrid_time();
   change.set_hybrid_time(std::max(hybrid_time_, last + 1));
@@ -225,6 +232,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
                   StrCat(collection.name(), " is not sharded, so its chunk is not split"));
   }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(collection, "split its chunks"));
+  if (WaitsForGlobalIndexes(collection))
+    return Refuse(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+        StrCat(collection.name(), " can be split when its unique indexes have become global; see terrane index list"));
   if (command.at() <= range.min || !range.Contains(command.at())) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("the split point does not lie inside of chunk ", range.ToString()));

@@ -4,6 +4,7 @@
 #include "common/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/value.h"
+#include "metadata/state/global_indexes.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -24,6 +25,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
     index->clear_id();
     index->clear_state();
     index->clear_problem();
+    index->clear_global();
     index->clear_max_entries_bytes();
   }
   return a.SerializeAsString() == b.SerializeAsString();
@@ -141,6 +143,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndIndexBuild& command
   if (entry == state_.collections_.end()) return absl::OkStatus();
   for (v1::Index& index : *entry->second.record.mutable_indexes()) {
     if (index.id() != command.index_id() || index.state() != v1::Index::BUILDING) continue;
+    if (command.problem().empty() && LacksEntries(index))
+      return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                    "the index lacks its global entries");
     if (command.problem().empty()) {
       // A chunk that has moved since got its copy with all indexes (stage_copying.cc), but that copy has not been asked yet.
       for (const auto& [min, chunk] : entry->second.chunks) {

@@ -109,7 +109,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
   if (command.has_id_index() && entry->record.options().collation().empty()) {
     if (const auto old = std::ranges::find(indexes, command.id_index().name(), &v1::Index::name); old != indexes.end())
       indexes.erase(old);
-    AddIndex(command.id_index(), &next).set_unique(next.unsharded());
+    AddIndex(command.id_index(), &next).set_unique(next.unsharded() || next.spread());
   }
   for (const v1::Index& index : command.time_indexes()) {
     const auto old = std::ranges::find(indexes, index.name(), &v1::Index::name);
@@ -138,7 +138,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
 
 void Transition::NoteSchemaChange(const v1::Collection& collection, v1::SchemaChange::Kind kind,
                                   v1::SchemaChange change) {
-  if (state_.feature_level() < kOptionsLevel || change.index().name() == "_id_" ||
+  if (state_.feature_level() < kOptionsLevel || collection.entries_of() != 0 || change.index().name() == "_id_" ||
       document::IsTimeIndex(collection.options(), change.index().name()))
     return;
   std::deque<v1::SchemaChange>& changes = state_.schema_changes_;

@@ -117,6 +117,17 @@ absl::Status Transition::Apply(const v1::MetadataCommand::PinChunk& command) {
   return absl::OkStatus();
 }
 
+absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureBalancing& command) {
+  TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.collection()));
+  TERRANE_RETURN_IF_ERROR(RefuseView(entry->record, "be balanced"));
+  Change();
+  entry->record.mutable_balancing()->MergeFrom(command.options());
+  if (const uint32_t replacement = ReplacementOf(entry->record.id()); replacement != 0)
+    state_.collections_[replacement].record.mutable_balancing()->MergeFrom(command.options());
+  *out_.result.mutable_collection() = entry->record;
+  return absl::OkStatus();
+}
+
 absl::Status Transition::Apply(const v1::MetadataCommand::SetZone& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
   v1::Collection& record = entry->record;

@@ -2,6 +2,8 @@
 //
 //   PREPARING -> CREATING -> COPYING -> CATCHING_UP <-> SWITCHING -> SWITCHED -> KEEPING_OLD -> DONE
 //       +-----------+-----------+------------+--------------+--> CANCELLING -> CANCELLED
+#include <algorithm>
+
 #include "document/shard_key.h"
 #include "metadata/state/transition.h"
 
@@ -18,10 +20,60 @@ bool IsReshardingEdge(const Record& record, Record::Stage to) {
   return to == from || to == from + 1;
 }
 
+bool ShardKeyBeginsWith(const std::string& key, const std::string& beginning) {
+  const auto whole = document::ShardKeyPattern::Parse(key), part = document::ShardKeyPattern::Parse(beginning);
+  return whole.ok() && part.ok() && whole->BeginsWith(*part);
+}
+
 // mongosh sends 1.0 for 1.
 bool IsSameShardKey(const std::string& a, const std::string& b) {
-  const auto first = document::ShardKeyPattern::Parse(a), second = document::ShardKeyPattern::Parse(b);
-  return first.ok() && second.ok() && first->hashed() == second->hashed() && first->paths() == second->paths();
+  return ShardKeyBeginsWith(a, b) && ShardKeyBeginsWith(b, a);
+}
+
+bool IsSameResharding(const Record& running, const Record& wanted) {
+  const auto bytes = [](const v1::Zone& zone) { return zone.SerializeAsString(); };
+  return running.kind() == wanted.kind() && IsSameShardKey(running.new_key(), wanted.new_key()) &&
+         (wanted.shards().empty() || std::ranges::equal(running.shards(), wanted.shards())) &&
+         (wanted.zones().empty() || std::ranges::equal(running.zones(), wanted.zones(), {}, bytes, bytes));
+}
+
+bool NeedsNoResharding(const State::CollectionEntry& entry, const Record& wanted) {
+  const v1::Collection& collection = entry.record;
+  if (wanted.kind() == v1::UNSHARD)
+    return collection.unsharded() &&
+           (wanted.shards().empty() || wanted.shards(0) == entry.chunks.begin()->second.shard());
+  return wanted.kind() != v1::REDISTRIBUTE && !collection.unsharded() && !collection.spread() &&
+         IsSameShardKey(collection.shard_key(), wanted.new_key());
+}
+
+bool ReshardingKeepsZones(const v1::Collection& collection, const Record& wanted) {
+  return wanted.kind() == v1::REFINE || (wanted.kind() == v1::REDISTRIBUTE && wanted.zones().empty() &&
+                                         IsSameShardKey(collection.shard_key(), wanted.new_key()));
+}
+
+absl::Status CheckKindOfResharding(const v1::Collection& collection, const Record& wanted) {
+  const std::string& name = collection.name();
+  if (wanted.kind() == v1::UNSHARD && collection.unsharded())
+    return FailedPrecondition(name, " is not sharded. To bring it to another shard, move it");
+  if (wanted.kind() == v1::REFINE && (collection.unsharded() || collection.spread()))
+    return FailedPrecondition(name, " is not sharded, so it has no shard key to refine");
+  if (wanted.kind() == v1::REFINE && !ShardKeyBeginsWith(wanted.new_key(), collection.shard_key()))
+    return InvalidArgument("shard_key: a refined key must begin with all fields of the present key of ", name);
+  if (!collection.zones().empty() && wanted.zones().empty() && !ReshardingKeepsZones(collection, wanted))
+    return FailedPrecondition(name, " has zones, which are ranges of its present key; remove them first");
+  return absl::OkStatus();
+}
+
+// At the switch, because an operator can change pins and options until then.
+void PassOnPlacement(const State::CollectionEntry& source, State::CollectionEntry* target) {
+  const Record& record = source.record.resharding();
+  *target->record.mutable_zones() = record.zones();
+  if (source.record.has_balancing()) *target->record.mutable_balancing() = source.record.balancing();
+  if (record.kind() == v1::UNSHARD) target->record.mutable_balancing()->set_never_spread(true);
+  for (auto& [min, chunk] : target->chunks) {
+    if (record.kind() == v1::UNSHARD) chunk.set_pinned(!record.shards().empty());
+    if (record.kind() == v1::REFINE) chunk.set_pinned(source.chunks.Containing(min)->pinned());
+  }
 }
 
 }  // namespace
@@ -53,8 +105,6 @@ absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
   if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
   TERRANE_RETURN_IF_ERROR(CheckMayShard(collection));
   TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
-  if (!collection.zones().empty())
-    return refuse(StrCat(collection.name(), " has zones, which are ranges of its present key; remove them first"));
   if (!state_.lost_chunks_.empty()) return refuse("the chunks of a dead shard are being replaced; try again soon");
   for (const auto& [id, move] : state_.migrations_) {
     if (move.collection_id() != collection.id() || move.reversible_ms() == 0 ||
@@ -70,13 +120,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   v1::Collection& collection = entry->record;
   const Record& wanted = command.wanted();
   const bool is_under_way = IsBeingResharded(collection) && collection.resharding().stage() != Record::CANCELLING;
-  const std::string& coming_key = is_under_way ? collection.resharding().new_key() : collection.shard_key();
-  if (IsSameShardKey(coming_key, wanted.new_key()) && (is_under_way || !collection.unsharded())) {
+  if (is_under_way ? IsSameResharding(collection.resharding(), wanted) : NeedsNoResharding(*entry, wanted)) {
     *out_.result.mutable_collection() = collection;
     if (!is_under_way) out_.result.mutable_collection()->clear_resharding();
     return absl::OkStatus();
   }
   TERRANE_RETURN_IF_ERROR(CheckMayReshard(collection));
+  if (const absl::Status fits = CheckKindOfResharding(collection, wanted); !fits.ok())
+    return Refuse(fits.code(), v1::ErrorDetail::UNKNOWN, std::string(MessageOf(fits)));
   TERRANE_RETURN_IF_ERROR(CheckSplitPoints(wanted.split_points()));
   Change();
   if (KeepsOldDocuments(collection)) EnterStage(&collection, Record::DONE);
@@ -85,7 +136,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   record.set_attempt(1);
   record.set_source(collection.id());
   record.set_old_key(collection.shard_key());
-  record.set_was_unsharded(collection.unsharded());
+  record.set_was_unsharded(collection.unsharded() || collection.spread());
+  record.set_kind(wanted.kind());
+  *record.mutable_shards() = wanted.shards();
+  *record.mutable_zones() = ReshardingKeepsZones(collection, wanted) ? collection.zones() : wanted.zones();
   record.set_new_key(wanted.new_key());
   record.set_allow_missing_key(wanted.allow_missing_key());
   record.set_chunks(wanted.chunks());
@@ -156,10 +210,16 @@ absl::Status Transition::CreateReshardTarget(v1::Collection* source,
   Record& record = *source->mutable_resharding();
   v1::Collection& target =
       AddCollection(source->name(), record.new_key(), command.shards(), command.split_points(), source->id()).record;
-  *target.mutable_indexes() = source->indexes();
-  RelaxIdIndex(&target);
+  target.set_unsharded(record.kind() == v1::UNSHARD);
+  for (const v1::Index& index : source->indexes()) {
+    // The documents of an unsharded collection are in the order of `_id` themselves.
+    const bool is_outdated = command.has_id_index() || (target.unsharded() && !index.unique());
+    if (index.name() != "_id_" || !is_outdated) *target.add_indexes() = index;
+  }
+  if (!target.unsharded()) RelaxIdIndex(&target);
   if (source->has_options()) *target.mutable_options() = source->options();
   target.set_next_index_id(source->next_index_id());
+  if (command.has_id_index()) AddIndex(command.id_index(), &target).set_state(v1::Index::READY);
   record.set_target(target.id());
   record.clear_chunks();
   record.clear_split_points();
@@ -173,6 +233,7 @@ absl::Status Transition::SwitchToTarget(v1::Collection* source, const v1::Metada
                          command.source_digest().count(), " documents"));
   }
   v1::Collection& target = state_.collections_[source->resharding().target()].record;
+  PassOnPlacement(state_.collections_[source->id()], &state_.collections_[target.id()]);
   Record& record = *target.mutable_resharding() = source->resharding();
   *record.mutable_progress() = command.progress();
   *record.mutable_proof() = command.source_digest();

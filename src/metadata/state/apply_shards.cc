@@ -181,6 +181,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ReplaceLostChunk& comm
                   "the chunk or its indexes have changed meanwhile");
   Change();
   out_.collections.push_back(entry.record.id());  // an index may wait for this chunk
+  if (entry.record.entries_of() != 0) RefillEntries(entry.record.id());
   PassToHeir(command.id());
   return absl::OkStatus();
 }

@@ -7,7 +7,7 @@ namespace terrane::metadata {
 
 absl::StatusOr<State::CollectionEntry*> Transition::ReadyCollection(const std::string& name) {
   const auto id = state_.names_.find(name);
-  if (id == state_.names_.end()) {
+  if (id == state_.names_.end() || state_.collections_[id->second].record.entries_of() != 0) {
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_COLLECTION, StrCat("no collection ", name));
   }
   State::CollectionEntry& entry = state_.collections_[id->second];
@@ -85,8 +85,15 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   v1::Collection& record = entry->record;
   *out_.result.mutable_collection() = record;
   TERRANE_RETURN_IF_ERROR(CheckMayShard(record));
-  const bool by_id = command.shard_key() == UnshardedKey();
-  if (!record.unsharded()) {
+  if (command.spreads() && record.spread()) return absl::OkStatus();
+  if (command.spreads() && !record.unsharded())
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " is sharded already"));
+  const bool in_place = command.spreads() || (command.shard_key() == UnshardedKey() && command.split_points().empty());
+  if (record.spread() && !in_place)
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::NOT_EMPTY,
+                  StrCat(command.name(), " is spread. Shard it by _id, or use terrane collection reshard"));
+  if (!record.unsharded() && !record.spread()) {
     // The same command may have come before.
     if (record.shard_key() == command.shard_key()) return absl::OkStatus();
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
@@ -96,11 +103,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is being sharded already"));
   }
-  if (by_id && command.split_points().empty()) {
+  if (in_place) {
     Change();
     record.clear_unsharded();
-    if (RelaxIdIndex(&record)) record.set_schema_revision(Change());
-    NoteSchemaChange(record, v1::SchemaChange::SHARD);
+    record.set_spread(command.spreads());
+    if (!record.spread() && RelaxIdIndex(&record)) record.set_schema_revision(Change());
+    if (!record.spread()) NoteSchemaChange(record, v1::SchemaChange::SHARD);
     *out_.delta.add_collections() = record;
     out_.collections.push_back(record.id());
     *out_.result.mutable_collection() = record;
@@ -122,6 +130,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   v1::Collection& replacement =
       AddCollection(command.name(), command.shard_key(), command.shards(), command.split_points(), record.id()).record;
   if (record.has_options()) *replacement.mutable_options() = record.options();
+  if (record.has_balancing()) *replacement.mutable_balancing() = record.balancing();
   replacement.set_replacement_move(state_.next_migration_id_++);
   *out_.result.mutable_collection() = replacement;
   return absl::OkStatus();

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <string>
 #include <string_view>
+#include <utility>
 
 #include "common/certificate_setting.h"
 #include "common/feature_level.h"
@@ -30,14 +31,19 @@ inline bool HasSchemaOfVersion02(const v1::MetadataCommand& command) {
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
   if (command.create_user().user().name().size() > kLongestCommonName) return kVersion02Level;
-  // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}.
+  // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}, or a later hashed one.
   for (const std::string* key : {&command.create_collection().shard_key(), &command.shard_collection().shard_key(),
                                  &command.start_resharding().wanted().new_key()}) {
+    bool is_first = true;
     for (const document::Field& field : document::Fields(*key)) {
+      if (!std::exchange(is_first, false) && !field.value.IsNumber()) return kVersion02Level;
       if (field.name.find(".$") != std::string_view::npos) return kVersion02Level;
     }
   }
-  if (HasSchemaOfVersion02(command)) return kVersion02Level;
+  const v1::Resharding& wanted = command.start_resharding().wanted();
+  if (HasSchemaOfVersion02(command) || command.shard_collection().spreads() || command.create_collection().spread() ||
+      wanted.kind() != v1::NEW_KEY || !wanted.shards().empty() || !wanted.zones().empty())
+    return kVersion02Level;
   for (const auto* roles :
        {&command.create_user().user().roles(), &command.update_user().grant(), &command.update_user().revoke()}) {
     if (std::ranges::count(*roles, v1::UserRole::NAMED, &v1::UserRole::kind) > 0) return kRolesLevel;
@@ -112,6 +118,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kSetWriteGate:
       return kWriteGateLevel;
     case Command::kFoldChunks:
+    case Command::kAdvanceGlobalIndex:
+    case Command::kConfigureBalancing:
       return kVersion02Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

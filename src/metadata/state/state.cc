@@ -24,6 +24,7 @@ Applied State::Apply(const v1::MetadataCommand& command) {
   }
   Transition transition(this, command.now_ms(), command.request_id(), &out);
   absl::Status status = transition.Run(command);
+  transition.FitIndexes();
   for (const uint32_t id : out.collections) SortOut(id);
   for (const auto& [note, history] :
        {std::pair(&command.note(), &history_), std::pair(&command.node_note(), &node_history_)}) {
@@ -103,6 +104,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.drop_index());
     case v1::MetadataCommand::kEndIndexBuild:
       return Apply(command.end_index_build());
+    case v1::MetadataCommand::kAdvanceGlobalIndex:
+      return Apply(command.advance_global_index());
+    case v1::MetadataCommand::kConfigureBalancing:
+      return Apply(command.configure_balancing());
     case v1::MetadataCommand::kCreateUser:
       return Apply(command.create_user());
     case v1::MetadataCommand::kUpdateUser:
@@ -225,6 +230,7 @@ std::vector<const State::CollectionEntry*> State::CollectionsIn(std::string_view
   std::vector<const CollectionEntry*> entries;
   for (auto name = names_.lower_bound(prefix); name != names_.end() && name->first.starts_with(prefix); ++name)
     entries.push_back(&collections_.at(name->second));
+  std::erase_if(entries, [](const CollectionEntry* entry) { return entry->record.entries_of() != 0; });
   return entries;
 }
 
@@ -235,8 +241,27 @@ std::vector<const State::CollectionEntry*> State::UnsettledCollections() const {
   return entries;
 }
 
+std::vector<const State::CollectionEntry*> State::CollectionsOfGlobalIndexes() const {
+  std::vector<const CollectionEntry*> entries;
+  entries.reserve(of_global_indexes_.size());
+  for (const uint32_t id : of_global_indexes_) entries.push_back(&collections_.at(id));
+  return entries;
+}
+
+std::set<uint32_t> State::UsedEntries() const {
+  std::set<uint32_t> used;
+  for (const uint32_t id : of_global_indexes_) {
+    for (const v1::Index& index : collections_.at(id).record.indexes()) used.insert(index.global().entries());
+  }
+  return used;
+}
+
 void State::SortOut(uint32_t collection) {
   const CollectionEntry* const entry = FindCollection(CollectionId(collection));
+  of_global_indexes_.erase(collection);
+  if (entry != nullptr && entry->record.state() != v1::Collection::DROPPING &&
+      (entry->record.entries_of() != 0 || std::ranges::any_of(entry->record.indexes(), &v1::Index::has_global)))
+    of_global_indexes_.insert(collection);
   if (entry != nullptr && (entry->record.state() != v1::Collection::READY || entry->record.has_resharding())) {
     unsettled_.insert(collection);
   } else {

@@ -101,6 +101,10 @@ class State {
   std::vector<const CollectionEntry*> CollectionsIn(std::string_view database) const;
   // Those that are being created or dropped, or have the record of a resharding. They are few, however many others there are.
   std::vector<const CollectionEntry*> UnsettledCollections() const;
+  // Those that have a global index or its entries, unless they are being dropped.
+  std::vector<const CollectionEntry*> CollectionsOfGlobalIndexes() const;
+  // The hidden collections that an index uses.
+  std::set<uint32_t> UsedEntries() const;
   // The chunk that contains `key`; null if the collection is unknown.
   const v1::Chunk* FindChunk(CollectionId collection, std::string_view key) const;
   const v1::Shard* FindShard(std::string_view name) const;
@@ -162,6 +166,7 @@ class State {
   std::map<uint32_t, CollectionEntry> collections_;
   std::map<std::string, uint32_t, std::less<>> names_;  // without collections that are being dropped
   std::set<uint32_t> unsettled_;                        // follows from collections_
+  std::set<uint32_t> of_global_indexes_;                // so does this
   std::map<std::string, v1::Shard, std::less<>> shards_;
   std::map<std::string, v1::Shard, std::less<>> removed_shards_;  // never in shards_ again
   std::map<std::string, int64_t> chunks_of_shards_;               // follows from collections_

@@ -20,6 +20,8 @@ class Transition {
 
   // Returns OK if the command is done. If there was nothing to do, `changed` stays false.
   absl::Status Run(const v1::MetadataCommand& command);
+  // After Run: calls FitGlobalIndexes for the collections that it has changed.
+  void FitIndexes();
   bool changed() const { return changed_; }
 
  private:
@@ -46,6 +48,10 @@ class Transition {
   absl::Status CheckMayShard(const v1::Collection& collection);
   // For a collection that is sharded from now on. Returns whether it has changed.
   static bool RelaxIdIndex(v1::Collection* collection);
+  // apply_global_indexes.cc
+  void TellSchema(v1::Collection* collection);
+  uint32_t AddEntries(uint32_t collection, const google::protobuf::RepeatedPtrField<std::string>& shards);
+  void RefillEntries(uint32_t entries);
   static v1::Index& AddIndex(const v1::Index& index, v1::Collection* collection);
   // Refuses an index that would do the same as another one of the collection.
   absl::Status RefuseTwin(const v1::Collection& collection, const v1::Index& index);
@@ -77,6 +83,8 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::CreateIndex& command);
   absl::Status Apply(const v1::MetadataCommand::DropIndex& command);
   absl::Status Apply(const v1::MetadataCommand::EndIndexBuild& command);
+  absl::Status Apply(const v1::MetadataCommand::AdvanceGlobalIndex& command);
+  absl::Status Apply(const v1::MetadataCommand::ConfigureBalancing& command);
   // apply_users.cc
   absl::Status Apply(const v1::MetadataCommand::CreateUser& command);
   absl::Status Apply(const v1::MetadataCommand::UpdateUser& command);

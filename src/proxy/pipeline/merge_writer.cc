@@ -43,7 +43,7 @@ class MergeWriter final : public PipelineWriter {
   // Sets on_.
   void ChoosePaths(const frames::Done& done) {
     const std::vector<std::string> usual = IdentifyingPaths(
-        collection_ != nullptr && !collection_->unsharded ? collection_->pattern : document::ShardKeyPattern());
+        collection_ != nullptr && !collection_->looks_unsharded() ? collection_->pattern : document::ShardKeyPattern());
     on_ = output_.on.empty() ? usual : output_.on;
     if (std::is_permutation(on_.begin(), on_.end(), usual.begin(), usual.end())) return done(absl::OkStatus());
     const absl::Status not_unique = InvalidArgument("on must have the fields of a unique index of ", target_,

@@ -115,9 +115,9 @@ class OutWriter final : public PipelineWriter {
       if (status.ok() && !may_exist_ && !time_series_.empty()) {
         if (const absl::Status taken = TakeTimeSeries(*map, routes); !taken.ok()) return done(taken);
       }
-      if (status.ok() && routes != nullptr && routes->options != nullptr && routes->unsharded)
+      if (status.ok() && routes != nullptr && routes->options != nullptr && routes->looks_unsharded())
         return done(TakeOptions(routes->options));
-      if (!status.ok() || routes == nullptr || routes->unsharded) return done(status);
+      if (!status.ok() || routes == nullptr || routes->looks_unsharded()) return done(status);
       done(FailedPrecondition(target_, " is sharded, and only an unsharded collection can be replaced; use $merge"));
     };
     context_.statement.environment->calls->refresher->Refresh(context_.deadline(), context_.strand->Await(refreshed));

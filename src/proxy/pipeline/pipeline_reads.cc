@@ -7,6 +7,7 @@
 #include "access/roles.h"
 #include "common/error_kind.h"
 #include "common/utf8.h"
+#include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
@@ -43,6 +44,8 @@ struct PipelineReads::Reading {
   bool is_requested = false;
   bool is_abandoned = false;
   bool is_reopened = false;
+  std::optional<Lookup> lookup{};  // of a unique value in its filter
+  Lookup fruitless{};              // the last one whose document has not matched
 };
 
 class PipelineReads::Reader final : public query::Source {
@@ -155,11 +158,36 @@ void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   if (statement.collection != nullptr && statement.collection->is_view()) {
     status = Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again");
   } else if (statement.collection != nullptr) {
+    if (!reading->lookup && BeginLookup(statement, reading)) return;
     const std::optional<query::SortedRead>& sorted = reading->sorted;
     status = sorted ? WalkSorted(statement, *sorted, reading.get()) : WalkRanges(statement, reading.get());
     if (status.ok()) return NextPage(reading);
   }
   reading->end = status;
+}
+
+bool PipelineReads::BeginLookup(StatementContext statement, const std::shared_ptr<Reading>& reading) {
+  if (statement.collection->global_indexes.empty()) return false;
+  const std::optional<query::SortedRead>& sorted = reading->sorted;
+  const document::ShardKeyPattern& pattern = statement.collection->pattern;
+  const absl::StatusOr<FilterPlan> keys =
+      sorted ? PlanFilter(pattern, sorted->filter, sorted->now_ms)
+             : PlanFilter(pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms());
+  const std::optional<NamedValue> value =
+      keys.ok() ? ValueToLookUp(statement, *keys, OptionsFor(reading->collection), context_.read) : std::nullopt;
+  if (!value) return false;
+  const auto found = [this, reading](const absl::StatusOr<Lookup>& lookup) {
+    if (!lookup.ok()) return Ended(reading, lookup.status());
+    if (lookup->is_known && *lookup == reading->fruitless) {
+      reading->end = absl::OkStatus();
+      return;
+    }
+    reading->lookup = *lookup;
+    Request(reading);
+  };
+  statement.deadline = context_.deadline();
+  WhenEnded(LookUpFor(std::move(statement), *value, context_.read), context_.strand->Await(found));
+  return true;
 }
 
 void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
@@ -189,8 +217,9 @@ v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const
 
 absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Reading* reading) const {
   TERRANE_ASSIGN_OR_RETURN(
-      const FilterPlan keys,
+      FilterPlan keys,
       PlanFilter(statement.collection->pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms()));
+  if (reading->lookup) reading->lookup->Narrow(&keys);
   std::deque<WalkPiece> pieces;
   // The pipeline has its own filter, so this one is never sent. It lets the ranges of a chunk be requested together.
   const auto shared = std::make_shared<const std::string>();
@@ -211,7 +240,8 @@ absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Readin
 
 absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const query::SortedRead& read,
                                        Reading* reading) const {
-  TERRANE_ASSIGN_OR_RETURN(const FilterPlan keys, PlanFilter(statement.collection->pattern, read.filter, read.now_ms));
+  TERRANE_ASSIGN_OR_RETURN(FilterPlan keys, PlanFilter(statement.collection->pattern, read.filter, read.now_ms));
+  if (reading->lookup) reading->lookup->Narrow(&keys);
   v1::ShardSortedRequest request;
   request.set_filter(read.filter);
   request.set_now_ms(read.now_ms);
@@ -250,6 +280,13 @@ void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
       reading->page = std::move((*page)->documents);
       reading->next = 0;
       reading->is_requested = false;
+      if (!reading->page.empty()) reading->lookup = Lookup();
+      if ((*page)->is_last && reading->lookup && reading->lookup->is_known && reading->lookup->entry) {
+        // Another document may have taken the value since.
+        reading->fruitless = *reading->lookup;
+        reading->lookup.reset();
+        return reading->walk.reset();
+      }
       if ((*page)->is_last) reading->end = absl::OkStatus();
       if (reading->is_abandoned && reading->walk != nullptr) reading->walk->Stop();
     };
@@ -262,6 +299,7 @@ void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
 
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
   reading->walk.reset();
+  reading->lookup.reset();
   if (IsCollectionReplaced(status)) {  // before the first page
     known_.erase(reading->collection);
     return Request(reading);

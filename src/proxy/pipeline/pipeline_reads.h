@@ -45,6 +45,8 @@ class PipelineReads final : public query::FlowHost {
   std::string FullName(const std::string& collection) const;
   void Request(const std::shared_ptr<Reading>& reading);
   void Open(const std::shared_ptr<Reading>& reading);
+  // False: its filter has no value of a global index. Otherwise Request is called again.
+  bool BeginLookup(StatementContext statement, const std::shared_ptr<Reading>& reading);
   v1::SearchOptions OptionsFor(const std::string& collection) const;
   absl::Status WalkRanges(const StatementContext& statement, Reading* reading) const;
   absl::Status WalkSorted(const StatementContext& statement, const query::SortedRead& read, Reading* reading) const;

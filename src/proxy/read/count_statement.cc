@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "proxy/read/by_value.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/router.h"
@@ -22,11 +23,22 @@ void RunCount(StatementContext context, const v1::CountRequest& request, v1::Cou
   count.set_now_ms(plan->now_ms);
   *count.mutable_read() = request.read();
   response->Clear();  // if it runs again
-  const auto deadline = [at = context.deadline] { return at; };
-  const auto add = [response](v1::ShardCountResponse& page) { response->set_count(response->count() + page.count()); };
-  WalkInKeyOrder({context.environment->calls, context.Scope(), deadline}, PiecesOf(*plan), kCount, std::move(count),
-                 add)
-      ->ToEnd(std::move(done));
+  const std::optional<NamedValue> value =
+      ValueToLookUp(context, *plan, v1::SearchOptions::default_instance(), request.read());
+  auto walk = [context, keys = *std::move(plan), count = std::move(count), response,
+               done = std::move(done)](const absl::StatusOr<Lookup>& lookup) mutable {
+    if (!lookup.ok()) return done(lookup.status());
+    lookup->Narrow(&keys);
+    const auto deadline = [at = context.deadline] { return at; };
+    const auto add = [response](v1::ShardCountResponse& page) {
+      response->set_count(response->count() + page.count());
+    };
+    WalkInKeyOrder({context.environment->calls, context.Scope(), deadline}, PiecesOf(keys), kCount, std::move(count),
+                   add)
+        ->ToEnd(std::move(done));
+  };
+  if (!value) return walk(Lookup());
+  WhenEnded(LookUpFor(std::move(context), *value, request.read()), std::move(walk));
 }
 
 }  // namespace terrane::proxy

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/read/view_reads.h"
@@ -69,7 +70,10 @@ void RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1:
   if (!plan.ok()) return done(plan.status());
   const bool has_order =
       request.resume_token().empty() && !PreferredOrder(*context.collection, request.search(), plan->keys).empty();
-  if (plan->keys.has_near || has_order) return FindOneByFind(context, request, response, std::move(done));
+  const bool is_by_value =
+      request.resume_token().empty() && ValueToLookUp(context, plan->keys, request.search(), request.read());
+  if (plan->keys.has_near || has_order || is_by_value)
+    return FindOneByFind(context, request, response, std::move(done));
   FindOne find{std::move(context), &request, response, std::move(done)};
   // A filter that names a single document needs one read and no walk. With a resume token it needs a walk, because the
   // search may already be past the document.

@@ -7,6 +7,7 @@
 #include "document/builder.h"
 #include "document/collation.h"
 #include "document/search/meta.h"
+#include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
@@ -40,6 +41,33 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
     if (!request_.ordered()) {
       TERRANE_ASSIGN_OR_RETURN(sort_, PlanSort(request_.format(), request_.sort(), plan_.filter, plan_.keys));
     }
+    const bool may_look_up = request_.resume_token().empty() && request_.hint().empty();
+    const std::optional<NamedValue> value =
+        may_look_up ? ValueToLookUp(context_, plan_.keys, request_.search(), request_.read()) : std::nullopt;
+    if (!value) return Search();
+    request_.skip() > 0 || context_.plans != nullptr ? SearchAt(*value) : GetBy(*value);
+    return absl::OkStatus();
+  }
+
+  void GetBy(const NamedValue& value) {
+    WhenEnded(GetByValue(context_, value, plan_, request_.read()),
+              [self = shared_from_this()](absl::StatusOr<std::optional<v1::ShardGetResponse>> got) {
+                if (!got.ok()) return self->stream_->Finish(got.status());
+                if (std::optional<v1::ShardGetResponse>& answer = *got) return self->Answer(*answer);
+                if (const absl::Status bad = self->Search(); !bad.ok()) self->stream_->Finish(bad);
+              });
+  }
+
+  void SearchAt(const NamedValue& value) {
+    WhenEnded(LookUpFor(context_, value, request_.read()),
+              [self = shared_from_this()](const absl::StatusOr<Lookup>& lookup) {
+                if (lookup.ok()) lookup->Narrow(&self->plan_.keys);
+                if (const absl::Status bad = lookup.ok() ? self->Search() : lookup.status(); !bad.ok())
+                  self->stream_->Finish(bad);
+              });
+  }
+
+  absl::Status Search() {
     if (!sort_.empty()) return ReadSorted();
     if (context_.collection->is_view()) return AsPipeline();
     // With a resume token, the search may already be past the only document.
@@ -56,11 +84,15 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   void Get() {
     GetDocument(context_, std::move(plan_), request_.read(),
                 [self = shared_from_this()](const absl::Status& status, v1::ShardGetResponse& answer) {
-                  if (!status.ok() || !answer.found()) return self->stream_->Finish(status);
-                  FoundPage found;
-                  found.documents.Add(InFormat(self->request_.format(), std::move(*answer.mutable_document())));
-                  self->stream_->WriteAndFinish(std::move(found), absl::OkStatus());
+                  status.ok() ? self->Answer(answer) : self->stream_->Finish(status);
                 });
+  }
+
+  void Answer(v1::ShardGetResponse& answer) {
+    if (!answer.found()) return stream_->Finish(absl::OkStatus());
+    FoundPage found;
+    found.documents.Add(InFormat(request_.format(), std::move(*answer.mutable_document())));
+    stream_->WriteAndFinish(std::move(found), absl::OkStatus());
   }
 
   template <typename Request>

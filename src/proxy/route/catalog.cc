@@ -40,6 +40,17 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
     auto& list = index.state() == v1::Index::READY ? collection->ready_indexes : collection->building_indexes;
     list.push_back(std::make_shared<const document::IndexKey>(*std::move(key)));
   }
+  collection->spread = routes.spread;
+  collection->global_definitions = routes.global_indexes;
+  for (const v1::Index& index :
+       routes.global_indexes != nullptr ? *routes.global_indexes : std::span<const v1::Index>()) {
+    absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(index);
+    // With other libraries, this proxy would make other entries. Then the writes that need them fail.
+    if (!key.ok() || key->Fingerprint() != index.fingerprint()) continue;
+    key->LimitEntries(index.max_entries_bytes());
+    collection->global_indexes.push_back(
+        std::make_shared<const OpenGlobalIndex>(OpenGlobalIndex{index, *std::move(key)}));
+  }
   if (may_waive_key) {
     auto waived = std::make_shared<OpenCollection>(*collection);
     waived->needs_key = false;
@@ -49,6 +60,11 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
 }
 
 }  // namespace
+
+std::shared_ptr<const OpenGlobalIndex> OpenCollection::GlobalIndexOf(CollectionId entries) const {
+  const auto found = std::ranges::find(global_indexes, entries, &OpenGlobalIndex::entries);
+  return found == global_indexes.end() ? nullptr : *found;
+}
 
 std::string OpenCollection::PreferredOrder(const document::Filter& filter) const {
   document::SortOrder order = document::OrderOfBestIndex(filter, pattern, ready_indexes);
@@ -91,14 +107,25 @@ void Catalog::Open(std::string_view name, MonotonicTime deadline,
 
 absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string_view name) {
   const auto map = table_->Get();
-  const routing::CollectionRoutes* routes = map->FindCollection(name);
+  return Known(*map, map->FindCollection(name));
+}
+
+absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(CollectionId id) {
+  const auto map = table_->Get();
+  return Known(*map, map->FindCollection(id));
+}
+
+absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(const routing::ChunkMap& map,
+                                                                     const routing::CollectionRoutes* routes) {
   if (routes == nullptr) return nullptr;
-  const bool may_waive_key = map->feature_level() >= kOptionsLevel;
+  const bool may_waive_key = map.feature_level() >= kOptionsLevel;
   {
     std::shared_lock lock(mutex_);
     auto it = open_.find(routes->id);
     if (it != open_.end() && it->second->unsharded == routes->unsharded && it->second->options == routes->options &&
-        it->second->definitions == routes->indexes && (it->second->without_key != nullptr) == may_waive_key)
+        it->second->definitions == routes->indexes && it->second->spread == routes->spread &&
+        it->second->global_definitions == routes->global_indexes &&
+        (it->second->without_key != nullptr) == may_waive_key)
       return it->second;
   }
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, may_waive_key));

@@ -19,6 +19,14 @@
 
 namespace terrane::proxy {
 
+// An index for whose values writes must add entries.
+struct OpenGlobalIndex {
+  v1::Index definition;
+  document::IndexKey key;
+
+  CollectionId entries() const { return CollectionId(definition.global().entries()); }
+};
+
 struct OpenCollection {
   CollectionId id;
   document::ShardKeyPattern pattern;
@@ -34,6 +42,17 @@ struct OpenCollection {
   std::shared_ptr<const std::vector<v1::Index>> definitions{};
   std::vector<std::shared_ptr<const document::IndexKey>> ready_indexes{};
   std::vector<std::shared_ptr<const document::IndexKey>> building_indexes{};
+  bool spread = false;
+  std::shared_ptr<const std::vector<v1::Index>> global_definitions{};  // as in CollectionRoutes
+  std::vector<std::shared_ptr<const OpenGlobalIndex>> global_indexes{};
+
+  bool looks_unsharded() const { return unsharded || spread; }
+  // False: this proxy cannot make the entries of all.
+  bool KnowsGlobalIndexes() const {
+    return global_definitions == nullptr || global_definitions->size() == global_indexes.size();
+  }
+  // By its hidden collection. Null: there is none.
+  std::shared_ptr<const OpenGlobalIndex> GlobalIndexOf(CollectionId entries) const;
 
   // For a request without a sort and a hint: the order of the index that suits its filter best, as BSON. Empty: the key order.
   std::string PreferredOrder(const document::Filter& filter) const;
@@ -58,12 +77,17 @@ class Catalog {
   //   kUnavailable                  it is not known here, and the metadata service does not answer
   void Open(std::string_view name, MonotonicTime deadline,
             std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then);
+  // Null if it is not known here.
+  absl::StatusOr<std::shared_ptr<const OpenCollection>> Known(CollectionId id);
+
   // What a resharding has replaced by this collection; null if that cannot be read any more.
   std::shared_ptr<const OpenCollection> Frozen(const OpenCollection& collection) const;
 
  private:
   // Null if it is not known here.
   absl::StatusOr<std::shared_ptr<const OpenCollection>> Known(std::string_view name);
+  absl::StatusOr<std::shared_ptr<const OpenCollection>> Known(const routing::ChunkMap& map,
+                                                              const routing::CollectionRoutes* routes);
 
   const routing::RouteTable* const table_;
   RouteRefresher* const refresher_;

@@ -141,6 +141,7 @@ void RoutedCall::Attempt() {
     return Refresh();
   }
   if (!Fits(*route)) return End(CallEnd::kReplan, absl::OkStatus());
+  needs_whole_commits_ = !write_ && !in_transaction() && map->IsInSpreadDatabase(scope_.collection);
   route_ = *route;
   if (waits_for_moves_ && JoinHold()) return;
   Send(now);

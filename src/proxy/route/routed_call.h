@@ -151,6 +151,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
+  bool needs_whole_commits() const { return needs_whole_commits_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
   // As Transmit, for a statement of a transaction.
   void Evaluate(uint16_t method, const google::protobuf::MessageLite& request, const routing::DocumentNames& names,
@@ -194,6 +195,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   bool by_name_ = false;
   bool waits_for_moves_ = true;
   bool frozen_ = false;  // route_ is one of a frozen collection
+  // Applications that do not know of shards expect a commit to appear at once, as it did on one shard.
+  bool needs_whole_commits_ = false;
   int quick_retries_ = 0;
   std::vector<std::string> replicas_tried_;  // for a read that any of them may answer
   MonotonicTime sent_{};                     // the current attempt
@@ -324,7 +327,12 @@ class ShardCall final : public RoutedCall {
       if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
       request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
       request.mutable_route()->set_fills_timestamps(caller->waivers().empty_timestamps);
+      request.mutable_route()->set_checks_ids(!caller->waivers().equal_ids);
       request.mutable_route()->set_user(caller->user());
+    }
+    if constexpr (requires { request.read(); }) {
+      if (needs_whole_commits() && request.read().mode() != v1::FOLLOWER)
+        request.mutable_read()->set_whole_commits(true);
     }
     request.mutable_route()->set_request(request_id());
   }

@@ -24,7 +24,7 @@ constexpr std::string_view kEmptyBson("\x05\0\0\0\0", 5);
 // Whether the filter consists only of {path: value} for the shard key's paths and _id. Then the shard needs no filter
 // besides the keys. This does not hold for hashed keys, because different values can have the same hash.
 bool OnlyKeys(std::string_view bson, const document::ShardKeyPattern& pattern) {
-  if (pattern.hashed() && pattern.paths().front() != "_id") return false;
+  if (const auto hashed = pattern.hashed_field(); hashed && pattern.paths()[*hashed] != "_id") return false;
   size_t fields = 0;
   for (const document::Field& field : document::Fields(bson)) {
     ++fields;

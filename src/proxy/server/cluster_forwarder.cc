@@ -181,6 +181,14 @@ class PlacementForwarder final : public Forwarder<v1::Placement> {
   Reactor* SetZone(Context* context, const v1::SetZoneRequest* in, v1::SetZoneResponse* out) override {
     return Pass(&Base::SetZone, context, in, out);
   }
+  Reactor* ConfigureBalancing(Context* context, const v1::ConfigureBalancingRequest* in,
+                              v1::ConfigureBalancingResponse* out) override {
+    return Pass(&Base::ConfigureBalancing, context, in, out);
+  }
+  Reactor* SpreadCollection(Context* context, const v1::SpreadCollectionRequest* in,
+                            v1::SpreadCollectionResponse* out) override {
+    return Pass(&Base::SpreadCollection, context, in, out);
+  }
   Reactor* TagShard(Context* context, const v1::TagShardRequest* in, v1::TagShardResponse* out) override {
     return Pass(&Base::TagShard, context, in, out);
   }

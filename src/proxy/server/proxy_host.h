@@ -55,6 +55,7 @@ class ProxyHost {
   Holds* holds() { return &holds_; }
   const DocumentHandlers* documents() const { return &documents_; }
   Transactions* transactions() { return &transactions_; }
+  const StatementEnvironment* statements() const { return &statements_; }
   const TransactionHandlers* transaction_handlers() const { return &transaction_handlers_; }
 
  private:

@@ -25,6 +25,7 @@
 #include "proxy/server/diagnostics_service.h"
 #include "proxy/server/document_service.h"
 #include "proxy/server/entrance.h"
+#include "proxy/server/entry_worker.h"
 #include "proxy/server/isolation_watch.h"
 #include "proxy/server/metadata_watcher.h"
 #include "proxy/server/open_doors.h"
@@ -124,6 +125,7 @@ class ProxyServerImpl final : public ProxyServer {
     host_.transaction_handlers()->AddTo(&methods_);
     services_.push_back(host_.transaction_handlers()->MakeService());
     services_.push_back(changes_.MakeService());
+    entry_worker_ = std::make_unique<EntryWorker>(&metadata_, host_.statements());
     MakeAdminServices();
     std::vector<grpc::Service*> services;
     for (const auto& service : services_) services.push_back(service.get());
@@ -199,6 +201,7 @@ class ProxyServerImpl final : public ProxyServer {
     changes_.Interrupt();
     timer_.After(kLastAnswers, [this] { Interrupt(); });
     if (server_ != nullptr) server_->Shutdown(kGrace);
+    if (entry_worker_ != nullptr) entry_worker_->Stop();
     host_.Drain();
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
@@ -308,6 +311,7 @@ class ProxyServerImpl final : public ProxyServer {
   IsolationWatch isolation_{&metadata_endpoints_, host_.table(), &metadata_pool_, [this] { SendRequestsAway(); }};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
+  std::unique_ptr<EntryWorker> entry_worker_;
   std::unique_ptr<AdminCalls> admin_calls_;
   frames::Methods methods_;
   std::unique_ptr<frames::Loops> own_loops_;  // null: those of the common server

@@ -114,6 +114,9 @@ absl::Status EvaluatedCall::AddChanges() {
     if (transaction_.knows_version_02_) changes.TellWrites(std::move(author));
   }
   if (response.has_validated_revision()) changes.NoteValidation(collection_, response.validated_revision());
+  // The requests of older levels do not return the values.
+  changes.NoteEntries(collection_,
+                      request.method() == frames::kMethodOf<v1::ShardWriteRequest> ? response.entries_revision() : 0);
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
     transaction_.NoteClaim(change.claim());
     if (change.has_moved()) {
@@ -130,7 +133,7 @@ void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done)
   v1::Change moved = *std::exchange(moved_, std::nullopt);
   NewDocument made{moved.shard_key(), moved.id(), std::move(*moved.mutable_document())};
   // The update has asked the validator, and only it has seen the old document.
-  WhenEnded(InsertForUpdate(transaction_.environment_.calls, scope, std::move(made), /*skips_validator=*/true),
+  WhenEnded(InsertForUpdate(transaction_.environment_.calls, scope, std::move(made), /*has_moved=*/true),
             [this, done = std::move(done)](absl::Status status) {
               // Otherwise a commit would store the deletion alone.
               if (!status.ok()) transaction_.Fail(status);

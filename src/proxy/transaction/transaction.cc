@@ -113,18 +113,6 @@ void Transaction::AddLocks(const std::string& shard, v1::ShardLocksRequest* requ
   changes_.AddLocksTo(*map, shard, request->mutable_lost());
 }
 
-void Transaction::StandForWrite(const v1::RetryRecord& record, bool replaces) {
-  std::lock_guard lock(mutex_);
-  changes_.AddRetry(record.SerializeAsString());
-  if (replaces) changes_.MarkAsReplaced();
-}
-
-bool Transaction::StandForOrderedWrites(CollectionId collection, uint64_t batch,
-                                        std::vector<WriteSet::OrderedWrite> writes) {
-  std::lock_guard lock(mutex_);
-  return changes_.SetOrder(collection, batch, std::move(writes));
-}
-
 void Transaction::NoteClaim(uint64_t claim) {
   // The first documents that were changed, and room for those of conflicts.
   const size_t most = failure_.ok() ? 32 : 64;

@@ -63,6 +63,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   Transaction(const StatementEnvironment* environment, Options options);
 
   const v1::RetryId& id() const { return id_; }
+  const StatementEnvironment& environment() const { return environment_; }
   // 0: no shard has answered yet.
   uint64_t time() const;
   // Empty while nothing is changed.
@@ -108,10 +109,12 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   }
   // Call it before the first statement. Otherwise the primary document is the first one that is changed.
   void SetPrimary(CollectionId collection, const v1::DocumentId& key);
-  // The transaction stands for one retryable write. See WriteSet::AddRetry and MarkAsReplaced.
-  void StandForWrite(const v1::RetryRecord& record, bool replaces);
-  // It stands for statements of an ordered bulk. See WriteSet::SetOrder.
-  bool StandForOrderedWrites(CollectionId collection, uint64_t batch, std::vector<WriteSet::OrderedWrite> writes);
+  // For what no statement can do: calls `use` with the changes, under the lock.
+  template <typename Use>
+  auto WithChanges(Use use) {
+    const std::lock_guard lock(mutex_);
+    return use(changes_);
+  }
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
   using Decided = std::function<void(absl::StatusOr<v1::RetryRecord>, bool in_doubt)>;
   // Sends the changes once, with `counts` for the outcome (commit_run.cc).

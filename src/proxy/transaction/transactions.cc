@@ -14,15 +14,15 @@ namespace {
 bool IsWellFormed(const v1::DocumentId& key, const routing::CollectionRoutes& collection) {
   const auto pattern = collection.shard_key.empty() ? document::ShardKeyPattern()
                                                     : document::ShardKeyPattern::Parse(collection.shard_key);
-  const auto has_values = [](std::string_view rest, size_t values) {
-    while (values > 0 && document::DecodeKey(&rest).ok()) --values;
-    return values == 0 && rest.empty();
+  const auto has_values = [](std::string_view rest, size_t values, std::optional<size_t> hashed) {
+    for (size_t i = 0; i < values; ++i) {
+      if (i == hashed ? rest.size() < document::kHashBytes : !document::DecodeKey(&rest).ok()) return false;
+      if (i == hashed) rest.remove_prefix(document::kHashBytes);
+    }
+    return rest.empty();
   };
-  if (!pattern.ok() || !has_values(key.id(), 1)) return false;
-  const std::string_view shard_key = key.shard_key();
-  if (!pattern->hashed()) return has_values(shard_key, pattern->paths().size());
-  return shard_key.size() >= document::kHashBytes &&
-         has_values(shard_key.substr(document::kHashBytes), pattern->paths().size() - 1);
+  return pattern.ok() && has_values(key.id(), 1, std::nullopt) &&
+         has_values(key.shard_key(), pattern->paths().size(), pattern->hashed_field());
 }
 
 absl::Status WrongRecoveryToken() {

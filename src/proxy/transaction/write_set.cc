@@ -10,6 +10,7 @@ namespace terrane::proxy {
 void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
   Entry& entry = *documents_.try_emplace({collection, change->shard_key(), change->id()}).first;
   std::vector<Version>& versions = entry.second.versions;
+  entry.second.has_new_id = entry.second.has_new_id || change->new_id();
   ++step_;
   if (author_ && change->has_step()) AddWrite(change, &entry.second);
   if (versions.empty()) other_bytes_ += change->shard_key().size() + change->id().size();
@@ -65,9 +66,40 @@ bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<Ord
     other_bytes_ += write.retry.size();
     version.step = ++step_;
     version.retry = std::move(write.retry);
+    version.is_named = write.is_named;
+    if (write.has_new_id) document->second.has_new_id = true;
   }
   steps_.clear();  // no statement follows
-  return documents_.size() == writes.size();
+  const auto is_of_collection = [collection](const Entry& one) { return std::get<0>(one.first) == collection; };
+  return std::ranges::count_if(documents_, is_of_collection) == std::ssize(writes);
+}
+
+void WriteSet::AddRetry(CollectionId collection, const std::string& record, bool is_first) {
+  for (const auto& [key, document] : documents_) {
+    if (std::get<0>(key) == collection) retries_[key].insert(record);
+  }
+  if (is_first) first_retry_ = record;
+}
+
+bool WriteSet::AddUnseen(Key key, std::string document) {
+  const auto [added, is_new] = documents_.try_emplace(std::move(key));
+  if (!is_new) return false;
+  document_bytes_ += document.size();
+  other_bytes_ += std::get<1>(added->first).size() + std::get<2>(added->first).size();
+  added->second.versions.push_back({++step_, std::move(document)});
+  added->second.is_unseen = true;
+  steps_.emplace(std::pair(std::get<0>(added->first), step_), &*added);
+  return true;
+}
+
+void WriteSet::NoteEntries(CollectionId collection, uint64_t revision) {
+  uint64_t& least = with_entries_.try_emplace(collection, revision).first->second;
+  least = std::min(least, revision);
+}
+
+std::optional<std::string> WriteSet::Find(const Key& key) const {
+  const auto found = documents_.find(key);
+  return found == documents_.end() ? std::nullopt : std::optional(found->second.versions.back().document);
 }
 
 void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change) {
@@ -135,6 +167,7 @@ void WriteSet::Clear() {
   unique_values_ = {};
   retries_.clear();
   validated_.clear();
+  with_entries_.clear();
   steps_.clear();
   documents_.clear();
   document_bytes_ = other_bytes_ = bytes_of_writes_ = most_bytes_of_writes_ = 0;

@@ -30,11 +30,14 @@ class WriteSet {
     std::string document;  // empty: deleted
     std::string retry{};   // of a statement of batch_
     std::vector<uint64_t> locks{};
+    bool is_named = true;
   };
   struct Document {
     std::vector<Version> versions;      // the oldest first; at least one
     std::vector<v1::WriteStep> writes;  // for change streams
     size_t bytes_of_writes = 0;
+    bool has_new_id = false;  // as in v1::Change
+    bool is_unseen = false;   // no statement has looked at it, so the commit must see that it is absent
   };
   using Entry = std::pair<const Key, Document>;
 
@@ -54,15 +57,23 @@ class WriteSet {
     std::string_view id;
     std::string_view inserted;  // empty: this set has the change already
     std::string retry;
+    bool has_new_id = false;
+    bool is_named = true;  // as in v1::Change
   };
-  // The set then has exactly these. False: two of them have the same document, or the set has other changes.
+  // The set then has exactly these of the collection. False: two of them have the same document, or the set has other changes.
   bool SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes);
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
-  // The commit will store this retry record with each changed document.
-  void AddRetry(const std::string& record) {
-    for (const auto& document : documents_) retries_[document.first].insert(record);
-  }
+  // The commit will store this retry record with each changed document of the collection. `is_first`: it fails if one has it.
+  void AddRetry(CollectionId collection, const std::string& record, bool is_first);
+  // Inserts a document without a statement. False: the set has it already.
+  bool AddUnseen(Key key, std::string document);
+  // The commit will conflict with others that have the same guard. No document may have its key.
+  void AddGuard(Key key) { documents_[std::move(key)].versions = {{++step_, ""}}; }
+  // The statements have added the entries of the global indexes that this revision of the schema has.
+  void NoteEntries(CollectionId collection, uint64_t revision);
+  // See v1::WriteGate.
+  void SetWriter(CollectionId collection, uint64_t writer) { writer_ = {collection, writer}; }
   // A statement has checked its changes against this revision of the schema. If there is a newer one, the commit checks again.
   void NoteValidation(CollectionId collection, uint64_t revision);
   // Change streams will show the changed documents as replaced.
@@ -73,6 +84,8 @@ class WriteSet {
 
   // Whether another document of this set has had one of the change's unique values.
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
+  // The last version; empty: deleted. nullopt: the set has not changed the document.
+  std::optional<std::string> Find(const Key& key) const;
   // The step of the collection's last change. 0: it has none.
   Step LastStepOf(CollectionId collection) const;
   // Adds these documents to `own`, as they were at the step.
@@ -136,8 +149,11 @@ class WriteSet {
   std::map<Key, Document, KeyOrder> documents_;
   std::map<std::pair<CollectionId, Step>, const Entry*> steps_;  // of the versions that statements have made
   absl::flat_hash_map<uint64_t, const Key*> unique_values_;      // with the document that has taken each one last
-  std::map<Key, std::set<std::string>> retries_;  // of documents that have changed their shard key, by the new one
-  std::map<CollectionId, uint64_t> validated_;    // the least revision
+  std::map<Key, std::set<std::string>> retries_;   // of documents that have changed their shard key, by the new one
+  std::map<CollectionId, uint64_t> validated_;     // the least revision
+  std::map<CollectionId, uint64_t> with_entries_;  // the same
+  std::pair<CollectionId, uint64_t> writer_;
+  std::string first_retry_;
   std::multiset<Step> pinned_;
   std::optional<v1::WriteAuthor> author_;
   Step step_ = 0;

@@ -66,6 +66,9 @@ void WriteSet::AddTo(const routing::ChunkMap& map, const Piece& piece,
       part.set_token(route->token.value());
       if (const auto validated = validated_.find(collection); validated != validated_.end())
         part.set_validated_revision(validated->second);
+      if (const auto revision = with_entries_.find(collection); revision != with_entries_.end())
+        part.set_entries_revision(revision->second);
+      if (collection == writer_.first) part.set_writer(writer_.second);
       if (author_ && batch_ == 0) *part.mutable_author() = *author_;
     }
     AddToCommit(*entry, &*parts->rbegin());
@@ -78,14 +81,19 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
   v1::Change& last = *part->add_changes();
   Describe(key, version, &last);
   last.set_replaced(replaced_);
+  last.set_added(document.is_unseen);
+  last.set_new_id(document.has_new_id && !last.deleted());
   if (batch_ == 0) {
     last.mutable_steps()->Add(document.writes.begin(), document.writes.end());
   } else {
     last.set_batch(batch_);
     last.set_place(static_cast<uint32_t>(version.step));
     last.set_retry(version.retry);
-    last.set_named(true);
-    if (!document.writes.empty()) last.set_paths(document.writes.back().paths());
+    last.set_named(version.is_named);
+    if (!document.writes.empty()) {
+      last.set_paths(document.writes.back().paths());
+      last.set_replaced(document.writes.back().kind() == v1::ChangeNote::REPLACE);
+    }
   }
   const auto retries = retries_.find(key);
   if (retries == retries_.end()) return;
@@ -94,6 +102,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
     change.set_shard_key(std::get<1>(key));
     change.set_id(std::get<2>(key));
     change.set_retry(record);
+    change.set_added(record == first_retry_);
   }
 }
 

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "proxy/write/one_document.h"
+#include "proxy/write/ordered_commit.h"
 #include "proxy/write/statement_token.h"
 #include "rpc/part_status.h"
 
@@ -95,7 +96,10 @@ class Sweep {
         continue;
       }
       const size_t before = walk->left.size();
-      walk->status = was_sent.ok() ? TakePage(page.response.results(0), walk) : was_sent.status();
+      walk->status = was_sent.status();
+      if (walk->status.ok())
+        walk->status = co_await ChangeDeferred(page.request.statements(0), page.response.mutable_results(0));
+      if (walk->status.ok()) walk->status = TakePage(page.response.results(0), walk);
       if (walk->status.ok() && !walk->left.empty()) walk->status = CheckName();
       if (!walk->status.ok()) has_failed_ = true;
       if (one_page) break;
@@ -103,6 +107,39 @@ class Sweep {
       most = std::clamp(4 * (before - walk->left.size()), kFewestRangesOfWrite, kMostRangesOfWrite);
     }
     co_return walk->left.empty();
+  }
+
+  // Changes the matches of a page that take values of global indexes, and adds their counts. They get the retry records of the
+  // page. So after an error, the page can run again.
+  Task<> ChangeDeferred(const v1::WriteStatement& of_page, v1::WriteResult* result) {
+    std::deque<Write> writes;
+    Lane lane;
+    for (const v1::RangeProgress& range : result->ranges()) {
+      for (const v1::DocumentId& deferred : range.deferred()) {
+        Write& write = writes.emplace_back();
+        write.statement = of_page;
+        write.statement.clear_progress();
+        write.statement.set_of_many(true);
+        write.plan.id = deferred.id();
+        write.AimAt(deferred.shard_key());
+        lane.push_back(&write);
+      }
+    }
+    CommitSize size;
+    for (std::span<Write* const> left = lane; !left.empty();) {
+      const std::span together = left.first(CountWritesToCommit(context_, size.Of(left)));
+      std::vector<v1::RetryRecord> counts;
+      if (together.empty()) {
+        TERRANE_CO_ASSIGN_OR_RETURN(counts.emplace_back(), co_await ChangeOne(context_, *left[0]));
+        size.NoteAlone(true);
+      } else {
+        TERRANE_CO_ASSIGN_OR_RETURN(counts, co_await CommitInOrder(context_, together, /*expects_entries=*/true));
+        size.NoteCommit(together.size(), !counts.empty());
+      }
+      for (const v1::RetryRecord& one : counts) AddCountsOfPage(one, result->mutable_counts());
+      left = left.subspan(counts.size());
+    }
+    co_return absl::OkStatus();
   }
 
   absl::Status CheckName() const {

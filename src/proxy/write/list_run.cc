@@ -133,7 +133,12 @@ class ListRun {
         End(write, std::move(outcome));
       }
     }
-    if (list_.ordered || left.size() == 1) {
+    // Of two statements that want the same unique value, the first one gets it.
+    const auto takes_values = [this](const Write* write) {
+      return MayTakeValues(*context_.collection, write->statement);
+    };
+    keeps_order_ = list_.ordered || left.size() == 1 || std::ranges::any_of(left, takes_values);
+    if (keeps_order_) {
       co_await RunLane(std::move(left));
       const auto next = std::ranges::find(has_ended_, 0);
       if (next == has_ended_.end()) co_return true;
@@ -154,15 +159,25 @@ class ListRun {
   // Returns whether all its statements have ended.
   Task<bool> RunLane(Lane lane) {
     size_t most = kWindowStatements * 4;
-    bool may_commit = list_.ordered;
-    while (!lane.empty() && !is_replaced_ && (!list_.ordered || GoesOn())) {
+    bool may_commit = keeps_order_;
+    CommitSize size;
+    bool expects_entries = false;
+    while (!lane.empty() && !is_replaced_ && (!keeps_order_ || GoesOn())) {
       const WriteContext context = ContextFor(*lane[0]);
       const Way way = WayOf(context.RoutingBy(*context.Map()), *lane[0]);
-      const std::span together = std::span(lane).first(may_commit ? CountWritesToCommit(context, lane) : 0);
+      const std::span together = std::span(lane).first(may_commit ? CountWritesToCommit(context, size.Of(lane)) : 0);
+      const size_t first = first_ + PlaceOf(*lane[0]);
       if (!together.empty()) {
-        absl::StatusOr<std::vector<v1::RetryRecord>> counts = co_await CommitInOrder(context, together);
-        may_commit = counts.ok() && !counts->empty();
-        for (size_t i = 0; may_commit && i < together.size(); ++i)
+        const WriteContext recording = Recording(context);
+        absl::StatusOr<std::vector<v1::RetryRecord>> counts =
+            co_await CommitInOrder(recording, together, expects_entries);
+        const bool has_passed = counts.ok() && !counts->empty();
+        // Without a global index, the others need no commit.
+        may_commit = has_passed || !context.collection->global_indexes.empty();
+        size.NoteCommit(together.size(), has_passed);
+        expects_entries = expects_entries || !has_passed;
+        if (!counts.ok()) was_sent_again_ = true;
+        for (size_t i = 0; has_passed && i < together.size(); ++i)
           End(*together[i], OutcomeOf(std::move((*counts)[i])));
         if (!counts.ok()) Refuse(*lane[0], counts.status());
       } else if (way == Way::kOneChunk) {
@@ -171,9 +186,16 @@ class ListRun {
         WriteOutcome outcome = co_await RunAlone(context, *lane[0], way);
         End(*lane[0], std::move(outcome));
       }
+      if (together.empty()) size.NoteAlone(outcomes_[first].status.ok());
       std::erase_if(lane, [this](const Write* write) { return has_ended_[PlaceOf(*write)] != 0; });
     }
     co_return lane.empty();
+  }
+
+  // A transaction needs retry records, also if the list wants none.
+  WriteContext Recording(WriteContext context) const {
+    context.session = retry_.session();
+    return context;
   }
 
   WriteContext ContextFor(const Write& write) {
@@ -220,7 +242,8 @@ class ListRun {
       WriteOutcome outcome{rpc::StatusOfPart(result)};
       if (result.has_counts()) outcome.counts.Swap(result.mutable_counts());
       if (NeedsTransaction(context, write, outcome.status)) {
-        Counts counts = co_await ChangeKey(context, write, outcome.status);
+        const WriteContext recording = Recording(context);
+        Counts counts = co_await ChangeInTransaction(recording, write, outcome.status);
         outcome = OutcomeOf(std::move(counts));
       }
       End(write, std::move(outcome));
@@ -232,7 +255,7 @@ class ListRun {
   // Lends the statements to the request.
   std::vector<Write*> FillRequest(const WriteContext& context, const Lane& lane, size_t most, ShardWrite* sent) const {
     const auto map = context.Map();
-    WriteBatch batch = NextBatch(context.RoutingBy(*map), lane, list_.ordered, most);
+    WriteBatch batch = NextBatch(context.RoutingBy(*map), lane, keeps_order_, most);
     sent->request.set_ordered(list_.ordered);
     sent->request.set_keeps_misses(list_.keeps_misses);
     for (const routing::ChunkRoute* const other : batch.others) sent->AddOther(*other, other->range);
@@ -279,6 +302,7 @@ class ListRun {
   v1::RetryId retry_;  // of the first statement
   size_t first_ = 0;   // the index of the window's first statement
   std::vector<Write> window_;
+  bool keeps_order_ = false;  // the window has one lane
 
   // Each lane writes the elements of its own statements.
   std::vector<WriteOutcome>& outcomes_;

@@ -11,6 +11,7 @@
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/first_match.h"
+#include "proxy/write/holder_write.h"
 #include "proxy/write/own_transaction.h"
 #include "routing/statement_keys.h"
 #include "routing/write_options.h"
@@ -39,6 +40,38 @@ v1::RecoveryToken PlaceOfOutcome(const WriteContext& context, const OpenCollecti
   for (size_t i = 0; !routing::NamesShardKey(statement) && i < collection.pattern.paths().size(); ++i)
     primary.mutable_shard_key()->append(collection.pattern.EncodeField(i, name));
   return token;
+}
+
+// The key of no document, because an `_id` is no array.
+std::string IdOfNoDocument(std::string_view name) {
+  return document::EncodeId(
+      document::Value::Array(document::ArrayBuilder().Add(document::Value::Binary(name)).Finish()));
+}
+
+// Shards have promised one document from equal upserts only where they can see all matches. Entries conflict by themselves.
+bool NeedsGuard(const OpenCollection& collection, const Write& write) {
+  return !write.plan.id && !write.value && (collection.looks_unsharded() || routing::NamesShardKey(write.statement));
+}
+
+// Lets the attempt leave what the plain write would leave.
+void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRecord record, Transaction& attempt) {
+  const v1::WriteStatement& statement = write.statement;
+  const OpenCollection& collection = *context.collection;
+  *record.mutable_id() = context.RetryOf(statement);
+  record.set_inserted(write.inserts() || !record.upserted_id().empty() ? 1 : 0);
+  record.set_expires_ms((context.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count());
+  attempt.WithChanges([&](WriteSet& changes) {
+    changes.AddRetry(collection.id, record.SerializeAsString(),
+                     /*is_first=*/context.Map()->feature_level() >= kVersion02Level);
+    if (statement.kind() == v1::WriteStatement::REPLACE) changes.MarkAsReplaced();
+    if (record.upserted_id().empty() || !NeedsGuard(collection, write)) return;
+    const std::string name = NameOfValue(statement.filter());
+    changes.AddGuard({collection.id,
+                      routing::NamesShardKey(statement)
+                          ? statement.shard_key()
+                          : collection.pattern.EncodeField(0, document::Value::Binary(name)),
+                      IdOfNoDocument(name)});
+  });
 }
 
 // What an upsert without the shard key inserts.
@@ -94,13 +127,8 @@ void AimAtUpserted(const Upserted& upserted, Write* write) {
   write->AimAt(upserted.made.shard_key);
 }
 
-// A keyless statement within a transaction.
-Task<Counts> ChangeOrInsert(const WriteContext& inside, Write write) {
-  const bool upserts = write.statement.upsert();
-  write.statement.set_upsert(false);
-  Counts counts = co_await ChangeOne(inside, write);
-  if (!counts.ok() || counts->matched() > 0 || !upserts) co_return counts;
-  write.statement.set_upsert(true);
+// For an upsert within a transaction that has found nothing.
+Task<Counts> InsertUpserted(const WriteContext& inside, Write write) {
   TERRANE_CO_ASSIGN_OR_RETURN(Upserted upserted, MakeUpserted(inside, write.statement));
   if (upserted.needs_timestamps) {
     AimAtUpserted(upserted, &write);
@@ -108,12 +136,43 @@ Task<Counts> ChangeOrInsert(const WriteContext& inside, Write write) {
   }
   const CallScope scope = inside.Scope();
   TERRANE_CO_RETURN_IF_ERROR(
-      co_await InsertForUpdate(inside.environment->calls, scope, std::move(upserted.made), /*skips_validator=*/false));
+      co_await InsertForUpdate(inside.environment->calls, scope, std::move(upserted.made), /*has_moved=*/false));
   co_return std::move(upserted.counts);
+}
+
+// A keyless statement within a transaction.
+Task<Counts> ChangeOrInsert(const WriteContext& inside, Write write) {
+  const bool upserts = write.statement.upsert();
+  write.statement.set_upsert(false);
+  Counts counts = co_await ChangeOne(inside, write);
+  if (!counts.ok() || counts->matched() > 0 || !upserts) co_return counts;
+  write.statement.set_upsert(true);
+  co_return co_await InsertUpserted(inside, write);
+}
+
+absl::Status RefusedBefore() {
+  return FailedPrecondition("this write was refused before, and has changed nothing");
 }
 
 Counts CountsOfOutcome(Counts outcome, const absl::Status& if_aborted) {
   return outcome.ok() && outcome->decision() != v1::RetryRecord::COMMITTED ? if_aborted : std::move(outcome);
+}
+
+// The answers also bring the times of all shards, so a snapshot has each write that was acknowledged before. nullopt: the
+// statement has left no retry record.
+Task<std::optional<Counts>> RepeatIfRecorded(const WriteContext& context, Write write) {
+  const absl::StatusOr<std::string> key = co_await FindRetryRecord(context, write.statement);
+  if (!key.ok()) co_return Counts(key.status());
+  if (key->empty()) co_return std::nullopt;
+  write.AimAt(*key);
+  Counts counts = co_await ChangeOne(context, write);
+  co_return std::move(counts);
+}
+
+// Whether the commit may have met the retry record of an attempt that has taken another way. Other conflicts name a document.
+bool MayHaveMetRecord(const absl::Status& error) {
+  const std::optional<v1::ErrorDetail> detail = rpc::DetailOf(error);
+  return detail && detail->reason() == v1::ErrorDetail::WRITE_CONFLICT && detail->claim() == 0;
 }
 
 Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up, OwnTransaction* own,
@@ -127,20 +186,17 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     if (context.clock().Now() >= give_up)
       co_return NotEndedInTime("the write", Unavailable("other writes want the same documents"));
     Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
-    if (counts.ok()) {
-      v1::RetryRecord record = *counts;
-      *record.mutable_id() = own->place().transaction();
-      record.set_inserted(record.upserted_id().empty() ? 0 : 1);
-      record.set_expires_ms((context.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count());
-      own->attempt().StandForWrite(record, write.statement.kind() == v1::WriteStatement::REPLACE);
-    }
+    if (counts.ok()) StandForWrite(context, write, *counts, own->attempt());
     counts = co_await own->Commit(counts);
-    if (counts.ok())
-      co_return CountsOfOutcome(counts, FailedPrecondition("this write was refused before, and has changed nothing"));
+    if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
     const absl::Status error = counts.status();
     if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();
     if (absl::IsNotFound(error)) co_return error;
     if (rpc::IsUnanswered(error)) co_return NotEndedInTime("the write", error);
+    if (context.is_repeatable && (MayHaveMetRecord(error) || (write.value && !rpc::MayRunAgain(error)))) {
+      std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
+      if (repeated) co_return *std::move(repeated);
+    }
     if (!rpc::MayRunAgain(error)) {
       // An earlier attempt may have committed, and so caused this error. Or it may still be running.
       counts = co_await own->Settle(own->place());
@@ -161,14 +217,7 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
   }
 }
 
-Task<Counts> ChangeKeyless(const WriteContext& context, Write write) {
-  if (context.in_transaction()) co_return co_await ChangeOrInsert(context, write);
-  // The answers also bring the times of all shards, so the snapshot has each write that was acknowledged before.
-  TERRANE_CO_ASSIGN_OR_RETURN(const std::string key, co_await FindRetryRecord(context, write.statement));
-  if (!key.empty()) {
-    write.AimAt(key);
-    co_return co_await ChangeOne(context, write);
-  }
+Task<Counts> ChangeUnrecorded(const WriteContext& context, const Write& write) {
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
   // A resharding does not copy the retry records of deleted documents.
   if (const auto frozen = context.environment->catalog->Frozen(*context.collection); frozen != nullptr) {
@@ -186,15 +235,96 @@ Task<Counts> ChangeKeyless(const WriteContext& context, Write write) {
   co_return counts;
 }
 
+Task<Counts> ChangeKeyless(const WriteContext& context, const Write& write) {
+  if (context.in_transaction()) co_return co_await ChangeOrInsert(context, write);
+  std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
+  if (repeated) co_return *std::move(repeated);
+  co_return co_await ChangeUnrecorded(context, write);
+}
+
+// If an upsert gives its new document another value, no entry leads its repetition there.
+bool KeepsValue(const WriteContext& context, const Write& write, const NamedValue& value) {
+  if (!write.statement.upsert() || !context.is_repeatable || context.in_transaction()) return true;
+  const absl::StatusOr<Upserted> upserted = MakeUpserted(context, write.statement);
+  std::vector<WantedEntry> wanted;
+  return upserted.ok() && AddWantedEntries(value.index, upserted->made.document, {}, &wanted).ok() &&
+         std::ranges::any_of(wanted, [&value](const WantedEntry& one) { return one.entry.name == value.name; });
+}
+
+// Way::kByValue.
+Task<Counts> ChangeByValue(const WriteContext& context, Write write, const NamedValue& value) {
+  std::optional<Counts> counts;
+  if (KeepsValue(context, write, value)) counts = co_await ChangeHolder(context, write, value);
+  if (!counts) {
+    write.value.reset();
+    co_return co_await ChangeOne(context, write);
+  }
+  if (!IsMiss(*counts)) co_return *std::move(counts);
+  if (MayBeOlderThanIndex(context, *value.index)) {
+    counts = co_await RepeatIfRecorded(context, write);
+    if (counts) co_return *std::move(counts);
+  }
+  if (!write.statement.upsert()) co_return v1::RetryRecord();
+  if (context.in_transaction()) co_return co_await InsertUpserted(context, write);
+  co_return co_await ChangeUnrecorded(context, write);
+}
+
+// For a statement with a shard key, after NEEDS_TRANSACTION.
+Task<Counts> ChangeWithEntries(const WriteContext& context, const Write& write) {
+  v1::RecoveryToken place = PlaceOfOutcome(context, *context.collection, write.statement);
+  place.mutable_primary()->set_id(IdOfNoDocument(NameOfValue(place.primary().id())));
+  OwnTransaction own(context, place);
+  MonotonicTime give_up = context.NextDeadline();
+  std::vector<uint64_t> claims;
+  for (bool is_in_doubt = false;;) {
+    std::optional<Counts> sent = co_await SendAlone(own.Begin(claims), write.statement);
+    Counts counts = std::move(sent).value_or(rpc::ChunkMoving());
+    if (!is_in_doubt && !write.inserts() && IsMiss(counts))
+      counts = rpc::WriteConflict("the document has changed, perhaps by another attempt");
+    if (counts.ok()) StandForWrite(context, write, *counts, own.attempt());
+    counts = co_await own.Commit(counts);
+    if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
+    const absl::Status error = counts.status();
+    const bool is_final =
+        (!rpc::MayRunAgain(error) && !rpc::IsUnanswered(error)) || (is_in_doubt && MayHaveMetRecord(error));
+    is_in_doubt = is_in_doubt || own.is_in_doubt();
+    if (is_final && is_in_doubt) {
+      counts = co_await own.Settle(place);
+      if (!counts.ok() || counts->decision() == v1::RetryRecord::COMMITTED) co_return counts;
+    }
+    claims = own.attempt().ClaimsForRepeat();
+    if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) give_up = context.NextDeadline();
+    if (!is_final) {
+      const bool is_in_time = co_await own.Pause(give_up);
+      if (!is_in_time) co_return NotEndedInTime("the write", error);
+      if (is_in_doubt) continue;  // only the stored outcome can stop that commit
+    }
+    // The plain statement finds out whether another attempt has taken effect, and so has caused the error.
+    sent = co_await SendAlone(context, write.statement);
+    if (sent && !rpc::AsksForTransaction(sent->status())) co_return *std::move(sent);
+    if (is_final) co_return error;
+  }
+}
+
+// The collection was spread after the statement was planned.
+Task<Counts> ChangeInSpread(WriteContext context, const Write& write) {
+  TERRANE_CO_ASSIGN_OR_RETURN(const auto now, context.environment->catalog->Known(context.collection->id));
+  if (now == nullptr || !now->spread)
+    co_return Unavailable("the collection was sharded meanwhile; send the request again");
+  context.SetCollection(now);
+  co_return co_await ChangeOne(context, write);
+}
+
 }  // namespace
 
 Task<Counts> ChangeOne(const WriteContext& context, const Write& write) {
   std::optional<Counts> counts;
   while (!counts) {
     const Way way = WayOf(context.RoutingBy(*context.Map()), write);
+    if (way == Way::kByValue && write.value) co_return co_await ChangeByValue(context, write, *write.value);
     if (way == Way::kKeyless) co_return co_await ChangeKeyless(context, write);
     if (way == Way::kNowhere && !context.collection->unsharded) co_return UpsertLacksKey(*context.collection);
-    if (way == Way::kNowhere) co_return Unavailable("the collection was sharded meanwhile; send the request again");
+    if (way == Way::kNowhere) co_return co_await ChangeInSpread(context, write);
     if (way == Way::kFirstMatch) {
       counts = co_await ChangeFirstMatch(context, write);
     } else {
@@ -202,19 +332,25 @@ Task<Counts> ChangeOne(const WriteContext& context, const Write& write) {
     }
   }
   if (!NeedsTransaction(context, write, counts->status())) co_return *std::move(counts);
-  co_return co_await ChangeKey(context, write, counts->status());
+  co_return co_await ChangeInTransaction(context, write, counts->status());
 }
 
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal) {
-  // The commit of a transaction names no writer.
-  if (refusal.ok() || context.writer != 0 || context.caller == nullptr || context.in_transaction()) return false;
+  if (refusal.ok() || context.caller == nullptr || context.in_transaction()) return false;
+  if (rpc::AsksForTransaction(refusal)) return true;
+  if (context.writer != 0 || write.statement.of_many()) return false;
   const OpenCollection& collection = *context.collection;
   return rpc::ReasonOf(refusal) == v1::ErrorDetail::SHARD_KEY_CHANGED &&
          (routing::NamesShardKey(write.statement) || (!collection.unsharded && !collection.needs_key));
 }
 
-Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::Status refusal) {
+Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write, absl::Status refusal) {
   if (!routing::NamesShardKey(write.statement)) co_return co_await ChangeKeyless(context, write);
+  if (rpc::AsksForTransaction(refusal)) {
+    Counts counts = co_await ChangeWithEntries(context, write);
+    refusal = counts.status();
+    if (!NeedsTransaction(context, write, refusal)) co_return counts;
+  }
   MonotonicTime give_up = context.NextDeadline();
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
   std::vector<uint64_t> claims;

@@ -1,11 +1,15 @@
 // Runs a statement that changes at most one document. This header includes gRPC.
 //
-// In two cases the proxy runs it as a transaction of its own:
+// In three cases the proxy runs it as a transaction of its own:
 // - An update changes the shard key. It then deletes its document and inserts it again, perhaps on another shard. The
 //   outcome lies under the old key and the update's RetryId, so a repeated update finds it.
+// - It takes a value of a global index. Its document gets an ordinary retry record, which a repetition finds.
 // - Way::kKeyless. Two attempts could choose two documents. So all store their outcome under a key that follows from the
 //   RetryId alone. The first outcome wins, also "nothing matches", and the others return it. The changed document gets an
 //   ordinary retry record too, which follows it to other shard keys.
+//
+// An upsert that inserts there also writes a guard, under the hash of its filter. So equal upserts conflict, and the later one
+// finds the document when it runs again.
 #pragma once
 
 #include "proxy/write/shard_write.h"
@@ -17,6 +21,6 @@ Task<Counts> ChangeOne(const WriteContext& context, const Write& write);
 // Whether a shard has refused the statement only because it needs a transaction.
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal);
 // After such a refusal.
-Task<Counts> ChangeKey(const WriteContext& context, const Write& write, absl::Status refusal);
+Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write, absl::Status refusal);
 
 }  // namespace terrane::proxy

@@ -31,9 +31,11 @@ class OwnTransaction {
 
   // Returns the context for the statements. `time`: as in Transaction::Options.
   const WriteContext& Begin(std::vector<uint64_t> claims, uint64_t time = 0) {
+    has_claims_ = !claims.empty();
     attempt_ = environment_.transactions->Unlisted(
         {.id = place_.transaction(), .time = time, .claims = std::move(claims), .is_fresh = false});
     attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
+    attempt_->WithChanges([this](WriteSet& changes) { changes.SetWriter(inside_.collection->id, inside_.writer); });
     call_.Attach(attempt_->ForCall());
     return inside_;
   }
@@ -50,6 +52,9 @@ class OwnTransaction {
     }
     caller_.NoteWriteTime(call_.write_time());
     if (!counts.ok()) attempt_->Fail(counts.status());
+    // No attempt follows a refusal, so its claims would only stand in the way of the client's next request.
+    if (has_claims_ && (absl::IsAlreadyExists(counts.status()) || absl::IsInvalidArgument(counts.status())))
+      co_await Callback<bool>([&](auto then) { attempt_->Abort([then](const absl::Status&) { then(true); }); });
     co_return counts;
   }
   void GiveUp(const absl::Status& why) {
@@ -83,6 +88,7 @@ class OwnTransaction {
   rpc::Backoff backoff_;
   std::shared_ptr<Transaction> attempt_;
   bool is_in_doubt_ = false;
+  bool has_claims_ = false;
 };
 
 }  // namespace terrane::proxy

@@ -5,6 +5,7 @@
 
 #include "common/feature_level.h"
 #include "proxy/adapters/older_shards.h"
+#include "proxy/global/take_values.h"
 #include "routing/statement_keys.h"
 #include "rpc/part_status.h"
 
@@ -47,6 +48,9 @@ Task<absl::StatusOr<bool>> ShardWrite::Send() {
   maybe_applied = call->maybe_applied();
   if (was_sent.value_or(false) && response.results_size() != request.statements_size())
     co_return Internal("the shard has returned a wrong number of results");
+  const auto takes_values = [](const v1::WriteResult& result) { return !result.taken().empty(); };
+  if (was_sent.value_or(false) && std::ranges::any_of(response.results(), takes_values))
+    TERRANE_CO_RETURN_IF_ERROR(co_await TakeValuesOf(scope, &response));
   co_return was_sent;
 }
 
@@ -66,11 +70,12 @@ Task<std::optional<Counts>> SendAlone(const WriteContext& context, const v1::Wri
   }
 }
 
-Task<> InsertForUpdate(const CallEnvironment* calls, CallScope scope, NewDocument made, bool skips_validator) {
+Task<> InsertForUpdate(const CallEnvironment* calls, CallScope scope, NewDocument made, bool has_moved) {
   ShardWrite write(calls, scope);
-  write.request.mutable_route()->set_skips_validator(skips_validator);
+  write.request.mutable_route()->set_skips_validator(has_moved);
   SetInsert(std::move(made), write.request.add_statements());
   write.request.mutable_statements(0)->set_made_by_update(true);
+  write.request.mutable_statements(0)->set_keeps_id(has_moved);
   const absl::StatusOr<bool> was_sent = co_await write.Send();
   if (!was_sent.ok()) co_return was_sent.status();
   co_return NameDuplicateId(rpc::StatusOfPart(write.response.results(0)), write.request.statements(0).update());

@@ -37,7 +37,7 @@ struct ShardWrite {
 
   void AddOther(const routing::ChunkRoute& chunk, const KeyRange& range);
   // If it succeeds, the response has a result for each statement. False: nothing was sent, because the keys of the first
-  // route lie in several chunks now.
+  // route lie in several chunks now. In a transaction, it also writes the entries of global indexes.
   Task<absl::StatusOr<bool>> Send();
 
   const CallEnvironment* const calls;
@@ -53,7 +53,7 @@ bool FitsFirstRoute(const v1::ShardWriteRequest& request, const routing::ChunkRo
 // Sends a change of one document until it has a result. nullopt: its range lies in several chunks now.
 Task<std::optional<Counts>> SendAlone(const WriteContext& context, const v1::WriteStatement& statement);
 
-// Inserts a document that an update of a transaction has made. `skips_validator`: the update has asked it.
-Task<> InsertForUpdate(const CallEnvironment* calls, CallScope scope, NewDocument made, bool skips_validator);
+// Inserts a document that an update of a transaction has made. `has_moved`: only its shard key is new, and the update has asked the validator.
+Task<> InsertForUpdate(const CallEnvironment* calls, CallScope scope, NewDocument made, bool has_moved);
 
 }  // namespace terrane::proxy

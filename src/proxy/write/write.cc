@@ -58,8 +58,8 @@ absl::Status CheckUpsert(const OpenCollection& collection, const FilterPlan& pla
                                    "not say which document to insert"),
                            v1::ErrorDetail::BAD_FILTER);
   }
-  return plan.shard_key || collection.unsharded || !collection.needs_key ? absl::OkStatus()
-                                                                         : UpsertLacksKey(collection);
+  return plan.shard_key || collection.looks_unsharded() || !collection.needs_key ? absl::OkStatus()
+                                                                                 : UpsertLacksKey(collection);
 }
 
 }  // namespace
@@ -128,6 +128,7 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   }
   // An upsert builds its document from the filter.
   if (write->plan.full_key() && write->plan.filter.empty() && !listed.upsert) statement.clear_filter();
+  write->value = ValueInFilter(planning.collection, write->plan, *listed.search);
   write->AimAtFirstMatch();
   return absl::OkStatus();
 }

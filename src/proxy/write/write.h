@@ -5,6 +5,7 @@
 #include <string>
 
 #include "common/feature_level.h"
+#include "proxy/global/values.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/router.h"
 #include "proxy/write/write_list.h"
@@ -14,8 +15,9 @@ namespace terrane::proxy {
 struct Write {
   // As a shard gets it, if all its keys lie in one chunk.
   v1::WriteStatement statement;
-  FilterPlan plan;        // empty for an insert
-  uint32_t checksum = 0;  // of a change of all matches, as the client has sent it
+  FilterPlan plan;                    // empty for an insert
+  uint32_t checksum = 0;              // of a change of all matches, as the client has sent it
+  std::optional<NamedValue> value{};  // that its one document must have
 
   bool inserts() const { return statement.kind() == v1::WriteStatement::INSERT; }
   // Lets it change at most one document: that with this key and `plan.id`, or else the first match with this key.

@@ -93,17 +93,17 @@ Way WayOf(const WriteRouting& routing, const Write& write) {
   if (statement.scope() == v1::WriteStatement::ALL) return Way::kAllMatches;
   if (routing::NamesShardKey(statement)) return Way::kOneChunk;
   const bool may_meet_others = !write.plan.id && !routing.is_in_transaction;
-  // The commit of a transaction names no writer.
-  const bool allows_keyless = !collection.unsharded && !collection.needs_key && !routing.has_writer;
-  if (allows_keyless && (statement.upsert() || (may_meet_others && routing.is_repeatable))) return Way::kKeyless;
   const routing::ChunkRoute* const chunk = ChunkOf(routing, write);
+  const bool is_whole = collection.unsharded || (collection.spread && chunk != nullptr && chunk->range == KeyRange());
+  if (!is_whole && write.value) return Way::kByValue;
+  const bool allows_keyless = !is_whole && (collection.spread || (!collection.needs_key && !routing.has_writer));
+  if (allows_keyless && (statement.upsert() || (may_meet_others && routing.is_repeatable))) return Way::kKeyless;
   const bool fits = chunk == nullptr || routing::LiesIn(statement, chunk->range);
-  if (statement.upsert()) return fits && collection.unsharded ? Way::kOneChunk : Way::kNowhere;
+  if (statement.upsert()) return fits && is_whole ? Way::kOneChunk : Way::kNowhere;
   // After a resharding, the record of an earlier attempt may lie in any chunk.
   const bool was_resharded = collection.replaces.value() != 0 && routing.map.FindFrozen(collection.replaces) != nullptr;
   // Up to that level, a shard may not know ModifyUnsharded.
-  const bool sorts_chunks =
-      !statement.sort().empty() && (!collection.unsharded || routing.map.feature_level() <= kAnswersLevel);
+  const bool sorts_chunks = !statement.sort().empty() && (!is_whole || routing.map.feature_level() <= kAnswersLevel);
   return !fits || write.plan.ranges.empty() || sorts_chunks || (was_resharded && may_meet_others) ? Way::kFirstMatch
                                                                                                   : Way::kOneChunk;
 }

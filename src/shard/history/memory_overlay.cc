@@ -75,6 +75,15 @@ MemoryOverlay::Listed& MemoryOverlay::List(uint32_t index, std::shared_ptr<const
   return listed->second;
 }
 
+std::vector<DocumentPlace> MemoryOverlay::Beginning(std::string_view prefix) const {
+  std::vector<DocumentPlace> places;
+  for (auto next = documents_.lower_bound(DocumentPlace(prefix, ""));
+       next != documents_.end() && next->first.first.starts_with(prefix); ++next) {
+    if (!next->second->empty()) places.emplace_back(next->first.first, next->first.second);
+  }
+  return places;
+}
+
 std::vector<DocumentPlace> MemoryOverlay::HoldersOf(uint32_t index, std::string_view values) const {
   const Entries& entries = indexes_.at(index).entries;
   std::vector<DocumentPlace> holders;

@@ -23,6 +23,8 @@ class MemoryOverlay final : public Overlay {
   bool Has(const DocumentPlace& place) const { return documents_.contains(place); }
   // After Index: the documents with these values.
   std::vector<DocumentPlace> HoldersOf(uint32_t index, std::string_view values) const;
+  // The documents that exist and whose shard keys begin so.
+  std::vector<DocumentPlace> Beginning(std::string_view prefix) const;
   bool empty() const { return documents_.empty(); }
   size_t bytes() const { return bytes_; }
 

@@ -66,7 +66,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   if (MustSet(known.get(), entry)) {
     TERRANE_RETURN_IF_ERROR(CheckCanEnforce(entry));
     if (core_.proposer->ChangesValidator(entry) && WaitsForWriters(entry))
-      return Unavailable("the new validator waits for open transactions");
+      return Unavailable("the new schema waits for open transactions");
     v1::ShardEntry logged;
     *logged.mutable_set_indexes() = entry;
     logged.mutable_set_indexes()->set_at_once(core_.proposer->Knows(kSortedIndexesLevel) &&
@@ -76,8 +76,10 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
     known = core_.applier->IndexesOf(copy);
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
   }
-  // A transaction that has passed the gate or an earlier validator with its Prepare changes its documents later.
-  if (known != nullptr && (known->write_gate.closed() || known->validator != nullptr || !known->validator_problem.ok()))
+  const auto is_filling = [](const v1::Index& index) { return index.global().stage() == v1::GlobalIndex::FILLING; };
+  // A transaction that has passed the gate or an earlier schema with its Prepare changes its documents later.
+  if (known != nullptr && (std::ranges::any_of(entry.indexes(), is_filling) || known->write_gate.closed() ||
+                           known->validator != nullptr || !known->validator_problem.ok()))
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);

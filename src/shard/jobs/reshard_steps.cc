@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "ownership/convert.h"
 #include "shard/state/rekeyed_page.h"
+#include "shard/state/rivals.h"
 #include "shard/transaction/transaction_path.h"
 #include "transfer/pacer.h"
 
@@ -44,6 +45,22 @@ absl::StatusOr<EntryResult> RunReshardEntry(const Core& core, const v1::ReshardE
   return result;
 }
 
+absl::Status CheckHasNoRivals(const Core& core, CollectionId collection) {
+  const auto ownership = core.applier->View();
+  const Filling* const filling = ownership->FillingOf(collection);
+  if (filling == nullptr || filling->rivals == 0) return absl::OkStatus();
+  for (const OwnedChunk* chunk : ownership->All()) {
+    if (chunk->collection != collection) continue;
+    const std::vector<CopyId> copies = {chunk->copy};
+    TERRANE_ASSIGN_OR_RETURN(storage::CopyReferences references, core.store->Reference(copies));
+    const auto view = core.store->View(std::move(references));
+    const auto rival = view->IndexEntries(chunk->copy, kIndexOfRivals, KeyRange());
+    if (rival->Valid()) return InvalidArgument(WhyRivalsCollide(rival->id()));
+    TERRANE_RETURN_IF_ERROR(rival->status());
+  }
+  return InvalidArgument("two documents with the same _id have the same new shard key");
+}
+
 }  // namespace
 
 absl::Status ReadRekeyed(const Core& core, const v1::ReadRekeyedRequest& request, v1::RekeyedPage* page) {
@@ -68,6 +85,9 @@ absl::Status RunReshardStep(const Core& core, const v1::ReshardStep& step, v1::R
   TERRANE_RETURN_IF_ERROR(core.proposer->CheckKnows(kReshardingLevel, "the steps of a resharding"));
   if (step.after_time() != 0) TERRANE_RETURN_IF_ERROR(core.proposer->TakeOverTime(step.after_time()));
   TERRANE_ASSIGN_OR_RETURN(const EntryResult result, RunReshardEntry(core, step.entry()));
+  // Only the seal after the fences has a time. All changes have arrived then.
+  if (step.entry().kind() == v1::ReshardEntry::SEAL && step.after_time() != 0)
+    TERRANE_RETURN_IF_ERROR(CheckHasNoRivals(core, CollectionId(step.entry().collection_id())));
   TERRANE_ASSIGN_OR_RETURN(const uint64_t time, core.proposer->ReadTime(0));
   answer->set_time(time);
   answer->set_position(result.position.value());

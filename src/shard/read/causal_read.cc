@@ -89,6 +89,11 @@ bool MayHaveToWait(const Core& core, const v1::ReadOptions& options) {
   return waits && core.proposer->ServingTerm().ok();
 }
 
+bool MayHaveToWait(const Core& core, const CausalRead& read) {
+  return read.after_time > core.applier->recent_changes().applied_time() ||
+         core.applier->locks().Find([&read](const Prepared& one) { return one.LocksIn(read.ranges); }) != nullptr;
+}
+
 void AwaitCauses(const Core& core, CausalRead read, DoneCallback then) {
   WhenEnded(WaitForCauses(core, std::move(read)), std::move(then));
 }

@@ -49,6 +49,8 @@ struct CausalRead {
 
 // Cheap. False: the read can begin at once.
 bool MayHaveToWait(const Core& core, const terrane::v1::ReadOptions& options);
+// The same, after a look at the keys.
+bool MayHaveToWait(const Core& core, const CausalRead& read);
 // Does not block. Calls `then` on any thread when the read can begin, or with an error.
 void AwaitCauses(const Core& core, CausalRead read, DoneCallback then);
 

@@ -51,7 +51,9 @@ bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& cal
                Response* response, const DoneCallback& done) {
   if constexpr (requires { request->read(); }) {
     if (!MayHaveToWait(core, request->read())) return false;
-    AwaitCauses(core, CausalRead::Of(*request), [=, &core, &call](const absl::Status& status) {
+    CausalRead read = CausalRead::Of(*request);
+    if (!MayHaveToWait(core, read)) return false;
+    AwaitCauses(core, std::move(read), [=, &core, &call](const absl::Status& status) {
       status.ok() ? RunLater(core, path, method, call, request, response, done) : done(status);
     });
     return true;

@@ -170,6 +170,8 @@ class Applier : public replication::StateMachine {
   // apply_reshard.cc
   absl::Status ApplyReshard(Position position, terrane::v1::ReshardEntry* entry, replication::ApplyResult* result);
   absl::Status FillChange(Position position, CopyId copy, terrane::v1::Change* change, Filling* filling);
+  absl::Status FillDocument(Position position, CopyId copy, terrane::v1::Change* change, Filling* filling);
+  absl::Status StoreFilled(Position position, ChangeEffect* effect);
   // The key of a document under the other pattern of a resharding; empty: it can have none.
   std::string OtherKeyOf(const std::string& pattern, std::string_view document);
 

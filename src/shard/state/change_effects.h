@@ -22,6 +22,7 @@ inline bool WritesDocument(const terrane::v1::Change& change) {
 inline void ClearHints(terrane::v1::Change* change) {
   change->clear_added();
   change->clear_replaced();
+  change->clear_new_id();
 }
 
 struct ChangeEffect {

@@ -27,13 +27,15 @@ inline bool IsOneOfSeveralPieces(const terrane::v1::PrepareEntry& entry) {
 
 // Whether the changes say how they were written.
 inline bool TellsWrites(const terrane::v1::WriteEntry& write) {
-  return write.has_author() || write.later_times() != 0 ||
-         std::ranges::any_of(write.changes(), [](const auto& change) { return !change.paths().empty(); });
+  return write.has_author() || write.later_times() != 0 || std::ranges::any_of(write.changes(), [](const auto& change) {
+           return !change.paths().empty() || change.new_id();
+         });
 }
 
 inline bool HasSchemaOfVersion02(const terrane::v1::SetIndexes& schema) {
   return document::HasKindOrExpiry(schema.options()) ||
-         std::ranges::any_of(schema.indexes(), &terrane::v1::Index::prepare_unique);
+         std::ranges::any_of(schema.indexes(), &terrane::v1::Index::prepare_unique) ||
+         std::ranges::any_of(schema.indexes(), &terrane::v1::Index::has_global);
 }
 
 // The compiler warns if a new kind is missing here.

@@ -9,6 +9,7 @@
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "ownership/ownership_result.h"
+#include "rpc/duplicate_values.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {
@@ -85,7 +86,7 @@ std::string WhyNotIndexable(const DocumentPlace& place, const absl::Status& stat
 }
 
 std::string WhyNotUnique(const CopyIndex& index, std::string_view values) {
-  return StrCat("two documents have the same value: ", index.key->Describe(values));
+  return rpc::WhyNotUnique(*index.key, values);
 }
 
 bool CopyIndex::Covers(const DocumentPlace& place) const {
@@ -160,6 +161,15 @@ bool IndexesOfCopy::Has(v1::CopyIndex::State state) const {
 
 bool IndexesOfCopy::ChecksUnique() const {
   return std::ranges::any_of(indexes, &CopyIndex::ChecksUnique);
+}
+
+uint64_t IndexesOfCopy::GlobalSince(v1::GlobalIndex::Stage stage) const {
+  uint64_t since = 0;
+  for (const CopyIndex& index : indexes) {
+    const v1::GlobalIndex& global = index.record.definition().global();
+    if (global.stage() >= stage) since = std::max(since, global.since());
+  }
+  return since;
 }
 
 bool IndexesOfCopy::Settled() const {
@@ -310,6 +320,8 @@ absl::StatusOr<EntryResult> Indexes::ApplySet(const v1::SetIndexes& entry, Posit
       index->record.set_state(v1::CopyIndex::FAILED);
       index->record.set_problem(definition.problem());
     }
+    if (index->Is(v1::CopyIndex::CHECKING) && index->LeavesCheckToEntries())
+      index->record.set_state(v1::CopyIndex::COMPLETE);
     next.push_back(*std::move(index));
   }
   IndexesOfCopy& indexes = Mutable(copy);
@@ -393,7 +405,7 @@ void Indexes::Finish(const v1::IndexRange& entry, const std::vector<uint32_t>& i
       *index.record.mutable_reached() = entry.to();
     } else {
       index.record.clear_reached();
-      index.record.set_state(index.record.definition().unique() ? v1::CopyIndex::CHECKING : v1::CopyIndex::COMPLETE);
+      index.record.set_state(index.StateAfterBuild());
     }
   }
 }
@@ -498,14 +510,7 @@ absl::Status CheckIndexable(const IndexesOfCopy* indexes, std::string_view docum
 }
 
 absl::Status DuplicateValues(const CopyIndex& index, std::string_view values) {
-  v1::ErrorDetail detail;
-  detail.set_reason(v1::ErrorDetail::DUPLICATE_KEY);
-  detail.mutable_duplicate()->set_index(index.record.definition().name());
-  detail.mutable_duplicate()->set_key(index.record.definition().key());
-  detail.mutable_duplicate()->set_values(index.key->Decode(values));
-  return rpc::WithDetail(absl::AlreadyExistsError(StrCat("another document has the same value in the ", index.Name(),
-                                                         ": ", index.key->Describe(values))),
-                         detail);
+  return rpc::DuplicateValues(index.record.definition(), *index.key, values);
 }
 
 }  // namespace terrane::shard

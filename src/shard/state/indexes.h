@@ -106,7 +106,16 @@ struct CopyIndex {
   bool HasAll() const {
     return record.state() == terrane::v1::CopyIndex::CHECKING || record.state() == terrane::v1::CopyIndex::COMPLETE;
   }
-  bool ChecksUnique() const { return (record.definition().unique() || MayHaveDuplicates()) && HasAll(); }
+  // Its global entries find the duplicates. A copy may keep old documents of a chunk that has left, so it cannot.
+  bool LeavesCheckToEntries() const { return record.definition().global().alone(); }
+  bool ChecksUnique() const {
+    return (record.definition().unique() || MayHaveDuplicates()) && HasAll() && !LeavesCheckToEntries();
+  }
+  // The state that follows when it has the entries of all documents.
+  terrane::v1::CopyIndex::State StateAfterBuild() const {
+    return record.definition().unique() && !LeavesCheckToEntries() ? terrane::v1::CopyIndex::CHECKING
+                                                                   : terrane::v1::CopyIndex::COMPLETE;
+  }
   // Then only the values that a write adds to a document are checked.
   bool MayHaveDuplicates() const { return record.definition().prepare_unique(); }
   // The sorted values of a stored document that a new version of it may share with other documents.
@@ -150,6 +159,8 @@ struct IndexesOfCopy {
   absl::StatusOr<const CopyIndex*> FindByKey(document::ValueView key, bool needs_one) const;
   bool Has(terrane::v1::CopyIndex::State state) const;
   bool ChecksUnique() const;
+  // The schema revision of the newest global index that has reached this stage; 0: there is none.
+  uint64_t GlobalSince(terrane::v1::GlobalIndex::Stage stage) const;
   // Whether nothing is left to be built or checked.
   bool Settled() const;
   // What a write to a document does to all indexes.

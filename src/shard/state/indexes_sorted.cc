@@ -99,7 +99,7 @@ absl::Status Indexes::ApplyStep(const v1::IndexBuildStep& step, const storage::R
     index.record.set_state(v1::CopyIndex::FOLDING);
     files_ended_.insert(copy);
   } else {
-    index.record.set_state(index.record.definition().unique() ? v1::CopyIndex::CHECKING : v1::CopyIndex::COMPLETE);
+    index.record.set_state(index.StateAfterBuild());
   }
   return absl::OkStatus();
 }

@@ -25,6 +25,9 @@ uint64_t PartOfCopy(CopyId copy) {
 LatchName DocumentLatch(CopyId copy, std::string_view shard_key, std::string_view id) {
   return Name(Kind::kDocument, copy, shard_key, id);
 }
+LatchName IdLatch(CollectionId collection, std::string_view id) {
+  return Name(Kind::kDocument, CopyId(0), std::to_string(collection.value()), id);
+}
 LatchName SelectionLatch(CopyId copy, std::string_view among) {
   return Name(Kind::kSelection, copy, among, "");
 }

@@ -27,6 +27,8 @@ namespace terrane::shard {
 // that still have to find their documents, and are taken while no other latch is held.
 using LatchName = uint64_t;
 LatchName DocumentLatch(CopyId copy, std::string_view shard_key, std::string_view id);
+// For a new document that must be the only one with its `_id` on the shard.
+LatchName IdLatch(CollectionId collection, std::string_view id);
 // `among`: the shard key in which a write chooses, or its filter if it chooses in the whole collection.
 LatchName SelectionLatch(CopyId copy, std::string_view among);
 LatchName StatementLatch(CopyId copy, std::string_view session, int64_t statement);

@@ -39,6 +39,7 @@ Prepared::Prepared(v1::PreparedRecord record) : record_(std::move(record)), byte
   for (const v1::WriteEntry& part : entry().parts()) {
     for (const v1::Change& change : part.changes()) {
       documents_.push_back(DocumentLatch(CopyId(part.copy_id()), change.shard_key(), change.id()));
+      if (change.new_id()) documents_.push_back(IdLatch(CollectionId(part.collection_id()), change.id()));
       keys_.emplace_back(CopyId(part.copy_id()), change.shard_key());
     }
   }

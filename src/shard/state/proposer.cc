@@ -175,10 +175,16 @@ bool Proposer::Serves(const v1::WriteEntry& write) const {
 }
 
 bool Proposer::ChangesValidator(const v1::SetIndexes& schema) const {
-  const v1::CollectionOptions& next = schema.options();
-  if (next.validator().empty()) return false;
   const std::shared_ptr<const IndexesOfCopy> known = applier_->IndexesOf(CopyId(schema.copy_id()));
-  return known == nullptr || known->options.SerializeAsString() != next.SerializeAsString();
+  const auto begins_filling = [&known](const v1::Index& index) {
+    const CopyIndex* const old = known != nullptr ? known->Find(index.id()) : nullptr;
+    return index.global().stage() == v1::GlobalIndex::FILLING &&
+           (old == nullptr || old->record.definition().global().stage() < v1::GlobalIndex::FILLING);
+  };
+  if (std::ranges::any_of(schema.indexes(), begins_filling)) return true;
+  const v1::CollectionOptions& next = schema.options();
+  return !next.validator().empty() &&
+         (known == nullptr || known->options.SerializeAsString() != next.SerializeAsString());
 }
 
 bool Proposer::MayBeRefused(const v1::WriteEntry& write) const {

@@ -82,6 +82,7 @@ class Proposer {
   uint64_t NextTime() { return hybrid_->Next(); }
   // A write takes it before it looks at a validator, and passes it to Propose.
   ValidatorChanges::Epoch ValidatorEpoch() const { return validator_changes_.Now(); }
+  // A global index that begins FILLING counts as a validator, because only the leader checks for it too.
   bool ChangesValidator(const terrane::v1::SetIndexes& schema) const;
 
   // Proposes an entry and sets its hybrid_time. `done` is called once, on the apply thread (see

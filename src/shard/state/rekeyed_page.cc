@@ -86,6 +86,12 @@ class Rekeyer {
   }
 
  private:
+  // What a part has done to a document. Of the two halves of a key change, it is the deletion.
+  struct Written {
+    const v1::Change* change = nullptr;
+    std::string_view left_key;
+  };
+
   CopyId copy() const { return CopyId(request_.route().copy_id()); }
   bool IsFull() const { return bytes_ > request_.most_bytes() || scanned_ >= kMostScannedForRekeying; }
 
@@ -119,17 +125,47 @@ class Rekeyer {
   absl::Status AddChanges(const v1::OplogEntry& entry, const Part& part, int* first) {
     int note = std::exchange(*first, *first + part.changes_size());
     if (part.collection_id() != request_.route().collection_id()) return absl::OkStatus();
+    Written last;
     for (const v1::Change& change : part.changes()) {
       // The new chunks remove their expired records themselves.
       if (change.retry_removed()) return absl::OkStatus();
       if (note >= entry.notes_size()) return absl::OutOfRangeError("a change in the oplog has no note");
-      TERRANE_RETURN_IF_ERROR(AddChange(CopyId(part.copy_id()), change, entry.notes(note++).left_key()));
+      const std::string& left_key = entry.notes(note++).left_key();
+      TERRANE_RETURN_IF_ERROR(AddChange(CopyId(part.copy_id()), change, left_key));
+      if (!change.deleted() && change.document().empty()) {
+        TERRANE_RETURN_IF_ERROR(AddOutcomeOfWrite(change, last));
+      } else if (last.change == nullptr || !last.change->deleted()) {
+        last = {&change, left_key};
+      }
     }
     return absl::OkStatus();
   }
 
+  // A single write that has run as a transaction has its outcome under the old key, where no repetition will look after the
+  // switch. So it becomes an ordinary record, at the new place of the document that the write has found.
+  absl::Status AddOutcomeOfWrite(const v1::Change& outcome, const Written& written) {
+    v1::RetryRecord record;
+    if (written.change == nullptr || !record.ParseFromString(outcome.retry()) || !record.of_key_change() ||
+        record.decision() != v1::RetryRecord::COMMITTED)
+      return absl::OkStatus();
+    record.clear_of_key_change();
+    record.clear_decision();
+    record.clear_prepared();
+    std::string key(written.left_key);
+    if (key.empty() && !written.change->deleted()) {
+      TERRANE_ASSIGN_OR_RETURN(key, KeyOf(written.change->document()));
+    }
+    if (!key.empty()) Add(key, written.change->id(), "", record.SerializeAsString());
+    return absl::OkStatus();
+  }
+
   absl::Status AddChange(CopyId copy, const v1::Change& change, const std::string& left_key) {
-    if (!left_key.empty()) Add(left_key, change.id(), "", change.deleted() ? change.retry() : "")->set_deleted(true);
+    if (!left_key.empty()) {
+      v1::Change& deletion = *Add(left_key, change.id(), "", change.deleted() ? change.retry() : "");
+      deletion.set_deleted(true);
+      deletion.set_old_key(change.shard_key());
+      bytes_ += std::ssize(change.shard_key());
+    }
     if (change.deleted()) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(const std::string key, change.document().empty()
                                                         ? PresentKeyOf(copy, change.shard_key(), change.id())

@@ -10,6 +10,7 @@
 #include "shard/transaction/kept_changes.h"
 #include "shard/transaction/time_reservation.h"
 #include "shard/transaction/write_locks.h"
+#include "shard/write/id_holders.h"
 #include "shard/write/write_path.h"
 
 namespace terrane::shard {
@@ -95,6 +96,7 @@ class TransactionPath {
   WriteLocks& write_locks() { return write_locks_; }
   KeptChanges& kept_changes() { return kept_changes_; }
   Closures& closures() { return closures_; }
+  IdIndexes& id_indexes() { return id_indexes_; }
   TimeReservation& reservation() { return reservation_; }
 
  private:
@@ -108,6 +110,7 @@ class TransactionPath {
   WriteLocks write_locks_;
   KeptChanges kept_changes_;
   Closures closures_;
+  IdIndexes id_indexes_;
   TimeReservation reservation_;
 };
 

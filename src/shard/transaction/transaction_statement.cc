@@ -63,6 +63,8 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
     v1::EvaluatedChange* const collected = response_.add_changes();
     TERRANE_RETURN_IF_ERROR(LockDocument(change, collected));
     collected_.insert(collected->claim());
+    collected->set_new_id(change.new_id());
+    if (change.new_id()) collected->add_unique_values(IdLatch(CollectionId(write->collection_id()), change.id()));
     if (!change.steps().empty()) collected->mutable_step()->Swap(change.mutable_steps(0));
     if (change.deleted() && !change.document().empty()) {
       v1::Change& moved = *collected->mutable_moved();
@@ -78,6 +80,29 @@ absl::Status TransactionStatement::CollectOne(v1::WriteEntry* write) {
   }
   const auto indexes = core_.applier->IndexesOf(copy_);
   return indexes != nullptr && indexes->ChecksUnique() ? CheckUnique(first) : absl::OkStatus();
+}
+
+absl::Status TransactionStatement::FitHolders(const IdHolders& finder, const DocumentPlace& place,
+                                              std::string_view document, std::vector<IdHolders::Holder>* holders) {
+  std::erase_if(*holders, [this](const IdHolders::Holder& one) { return own_->Has(one.place()); });
+  for (const IdHolders::Holder& one : *holders)
+    TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, one.copy, one.place(), time_, stored_->reach()));
+  // The transaction may have deleted them, by a change that this request does not have.
+  if (!holders->empty() && request_.own_is_partial()) response_.set_needs_all_own(true);
+  const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy_);
+  const CopyIndex* const index = IdIndexOf(schema.get());
+  if (own_->empty()) return absl::OkStatus();
+  std::vector<DocumentPlace> own = own_->Beginning(place.second);
+  if (index != nullptr) {
+    TERRANE_RETURN_IF_ERROR(own_->Index(*schema).status());
+    TERRANE_ASSIGN_OR_RETURN(const document::IndexKey::Entries entries, index->key->EntriesOf(document));
+    own = own_->HoldersOf(index->id(), entries.values.front());
+  }
+  for (const DocumentPlace& other : own) {
+    if (other != place && finder.Owns(other.first))
+      holders->push_back({copy_, std::string(other.first), std::string(other.second)});
+  }
+  return absl::OkStatus();
 }
 
 absl::Status TransactionStatement::Lock(LatchName name, v1::EvaluatedChange* collected) const {

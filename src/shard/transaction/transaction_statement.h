@@ -11,6 +11,7 @@
 #include "shard/core.h"
 #include "shard/history/memory_overlay.h"
 #include "shard/transaction/overlay_view.h"
+#include "shard/write/id_holders.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {
@@ -40,6 +41,15 @@ class TransactionStatement {
   void NoteValidation(uint64_t revision) {
     if (!response_.has_validated_revision()) response_.set_validated_revision(revision);
   }
+
+  // The same for the values of global indexes. The least revision counts.
+  void NoteEntries(uint64_t revision) {
+    if (!response_.has_entries_revision() || revision < response_.entries_revision())
+      response_.set_entries_revision(revision);
+  }
+  // Turns the stored documents with the `_id` of a new one into those that the transaction sees. A newer one is a conflict.
+  absl::Status FitHolders(const IdHolders& finder, const DocumentPlace& place, std::string_view document,
+                          std::vector<IdHolders::Holder>* holders);
 
  private:
   using UniqueValue = std::pair<uint32_t, std::string>;  // index, encoded values

@@ -13,8 +13,31 @@ namespace terrane::shard {
 
 namespace v1 = terrane::v1;
 
+namespace {
+
+bool MustBeFirst(const v1::Change& change) {
+  return change.added() || (change.batch() != 0 && !change.retry().empty());
+}
+
+absl::Status CheckNotPrepared(const Core& core, LatchName name) {
+  if (core.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }) == nullptr)
+    return absl::OkStatus();
+  return rpc::WriteConflict("another transaction is committing a change of the same document", name);
+}
+
+bool ReadsMuch(const google::protobuf::RepeatedPtrField<v1::WriteEntry>& parts) {
+  constexpr ptrdiff_t kFewReads = 16;
+  ptrdiff_t reads = 0;
+  for (const v1::WriteEntry& part : parts)
+    reads +=
+        std::ranges::count_if(part.changes(), [](const v1::Change& one) { return MustBeFirst(one) || one.new_id(); });
+  return reads > kFewReads;
+}
+
+}  // namespace
+
 void TransactionWrite::Begin(std::vector<LatchName> more) {
-  if (!call_.may_block && AreOrderedWrites(changes_.parts)) return End(NeedsWorker());
+  if (!call_.may_block && ReadsMuch(changes_.parts)) return End(NeedsWorker());
   latches_ = std::move(more);
   if (absl::Status status = AdmitChanges(); !status.ok()) return End(status);
   const auto self = std::static_pointer_cast<TransactionWrite>(shared_from_this());
@@ -35,8 +58,13 @@ absl::Status TransactionWrite::AdmitChanges() {
     for (const v1::Change& change : part.changes()) {
       latches_.push_back(DocumentLatch(CopyId(part.copy_id()), change.shard_key(), change.id()));
       bytes += change.document().size();
+      if (change.deleted()) deleted_.push_back(latches_.back());
+      if (change.new_id()) new_ids_.push_back(IdLatch(CollectionId(part.collection_id()), change.id()));
     }
   }
+  std::ranges::sort(deleted_);
+  std::ranges::sort(new_ids_);
+  latches_.insert(latches_.end(), new_ids_.begin(), new_ids_.end());
   TERRANE_RETURN_IF_ERROR(Admit(bytes));
   core_.counts->writes.fetch_add(1, std::memory_order_relaxed);
   if (std::ranges::any_of(changes_.parts, TellsWrites) && !core_.proposer->Knows(kVersion02Level))
@@ -54,27 +82,46 @@ absl::Status TransactionWrite::CheckYoung() const {
 }
 
 absl::Status TransactionWrite::CheckParts() const {
+  if (AreOrderedWrites(changes_.parts) &&
+      WallOfHybrid(changes_.time) > std::max(core_.clock->Wall(), core_.proposer->LogWall()) + HybridClock::kMaxAhead)
+    return rpc::SnapshotUnavailable("the clock of the proxy is ahead");
+  for (const v1::WriteEntry& part : changes_.parts) {
+    TERRANE_RETURN_IF_ERROR(CheckPart(part));
+    if (!new_ids_.empty()) TERRANE_RETURN_IF_ERROR(CheckNewIds(part));
+    if (HasNewValidator(part)) TERRANE_RETURN_IF_ERROR(ValidateAgain(part));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TransactionWrite::CheckPart(const v1::WriteEntry& part) const {
+  const RequestRoute route{CollectionId(part.collection_id()), CopyId(part.copy_id()), Token(part.token())};
+  std::shared_ptr<const storage::ReadView> view;
+  if (std::ranges::any_of(part.changes(), MustBeFirst)) {
+    // This comes first: when a lock has ended, the store has its change.
+    for (const v1::Change& change : part.changes())
+      TERRANE_RETURN_IF_ERROR(CheckNotPrepared(core_, DocumentLatch(route.copy, change.shard_key(), change.id())));
+    view = core_.store->View(route.copy, call_.reach()).value_or(nullptr);
+  }
   const auto ownership = core_.applier->View();
   const LockHolder holder = LockHolder::Of(changes_.transaction);
-  const bool are_ordered = AreOrderedWrites(changes_.parts);
-  v1::RetryRecord first;
-  const bool are_inserts =
-      are_ordered && first.ParseFromString(changes_.parts[0].changes(0).retry()) && first.matched() == 0;
-  for (const v1::WriteEntry& part : changes_.parts) {
-    const RequestRoute route{CollectionId(part.collection_id()), CopyId(part.copy_id()), Token(part.token())};
-    const auto indexes = core_.applier->IndexesOf(route.copy);
-    for (const v1::Change& change : part.changes()) {
-      const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
-      if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
-      TERRANE_RETURN_IF_ERROR(core_.transactions->write_locks().CheckCommit(
-          holder, DocumentLatch(route.copy, change.shard_key(), change.id())));
-      if (are_inserts) continue;
-      TERRANE_RETURN_IF_ERROR(
-          CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time, call_.reach()));
-      if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
+  const auto indexes = core_.applier->IndexesOf(route.copy);
+  const bool lacks_entries =
+      indexes != nullptr && indexes->GlobalSince(v1::GlobalIndex::FILLING) > part.entries_revision();
+  for (const v1::Change& change : part.changes()) {
+    const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
+    if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
+    if (lacks_entries && !change.document().empty())
+      return rpc::SnapshotUnavailable("a unique index has become global after the transaction began");
+    TERRANE_RETURN_IF_ERROR(core_.transactions->write_locks().CheckCommit(
+        holder, DocumentLatch(route.copy, change.shard_key(), change.id())));
+    if (MustBeFirst(change)) {
+      if (view == nullptr) return rpc::ChunkMoving();
+      TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckIsFirst(*view, route.copy, change));
+      if (is_new) continue;
     }
-    if (are_ordered) TERRANE_RETURN_IF_ERROR(CheckOrderedWrites(part, are_inserts));
-    if (HasNewValidator(part)) TERRANE_RETURN_IF_ERROR(ValidateAgain(part));
+    TERRANE_RETURN_IF_ERROR(
+        CheckUnchanged(core_, route.copy, {change.shard_key(), change.id()}, changes_.time, call_.reach()));
+    if (!change.document().empty()) TERRANE_RETURN_IF_ERROR(CheckIndexable(indexes.get(), change.document()));
   }
   return absl::OkStatus();
 }
@@ -103,40 +150,68 @@ absl::Status TransactionWrite::ValidateAgain(const v1::WriteEntry& part) const {
 }
 
 // After any refusal the proxy sends the statements one after the other, which gives each its own answer.
-absl::Status TransactionWrite::CheckOrderedWrites(const v1::WriteEntry& part, bool are_inserts) const {
-  if (WallOfHybrid(changes_.time) > std::max(core_.clock->Wall(), core_.proposer->LogWall()) + HybridClock::kMaxAhead)
-    return rpc::SnapshotUnavailable("the clock of the proxy is ahead");
-  const CopyId copy(part.copy_id());
-  // This comes first: when a lock has ended, the store has its change.
-  for (const v1::Change& change : part.changes()) {
-    const LatchName name = DocumentLatch(copy, change.shard_key(), change.id());
-    if (core_.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }))
-      return rpc::WriteConflict("another transaction is committing a change of the same document");
-  }
-  const auto view = core_.store->View(copy);
-  if (!view.ok()) return rpc::ChunkMoving();
-  const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
+absl::StatusOr<bool> TransactionWrite::CheckIsFirst(const storage::ReadView& view, CopyId copy,
+                                                    const v1::Change& change) const {
   v1::RetryRecord record;
-  for (const v1::Change& change : part.changes()) {
-    if (!record.ParseFromString(change.retry())) return InvalidArgument("the retry record of a statement is damaged");
-    TERRANE_ASSIGN_OR_RETURN(const auto done, FindRecord(**view, copy, change.shard_key(), change.id(), record.id()));
+  if (!record.ParseFromString(change.retry())) return InvalidArgument("the retry record of a statement is damaged");
+  if (record.has_id()) {
+    TERRANE_ASSIGN_OR_RETURN(const auto done, FindRecord(view, copy, change.shard_key(), change.id(), record.id()));
     if (done) return rpc::WriteConflict("a statement has run before");
-    if (!are_inserts) continue;
-    TERRANE_ASSIGN_OR_RETURN(const auto stored, (*view)->GetDocument(copy, change.shard_key(), change.id()));
-    if (stored) return rpc::WriteConflict("a document has been inserted before");
-    TERRANE_RETURN_IF_ERROR(check.Check(change.document()));
+  }
+  if (change.document().empty() || record.matched() > 0) return false;
+  TERRANE_ASSIGN_OR_RETURN(const auto stored, view.GetDocument(copy, change.shard_key(), change.id()));
+  if (stored) return rpc::WriteConflict("a document has been inserted before");
+  const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
+  TERRANE_RETURN_IF_ERROR(check.Check(change.document()));
+  return true;
+}
+
+bool TransactionWrite::Deletes(CopyId copy, const DocumentPlace& place) const {
+  const LatchName name = DocumentLatch(copy, place.first, place.second);
+  const auto is_own_piece = [&](const Prepared& one) {
+    return one.Locks(name) && IsSameId(one.entry().transaction(), changes_.transaction);
+  };
+  return std::ranges::binary_search(deleted_, name) || core_.applier->locks().Find(is_own_piece) != nullptr;
+}
+
+// The statements have found no other document, or have not looked. When they run again, they get the error.
+absl::Status TransactionWrite::CheckNewIds(const v1::WriteEntry& part) const {
+  const CollectionId collection(part.collection_id());
+  const auto conflict = [] { return rpc::WriteConflict("another document has got the same _id"); };
+  if (!IdHolders::CanFind(core_, CopyId(part.copy_id()))) return absl::OkStatus();
+  std::vector<std::string_view> ids;
+  for (const v1::Change& change : part.changes()) {
+    if (!change.new_id()) continue;
+    const LatchName name = IdLatch(collection, change.id());
+    if (std::ranges::equal_range(new_ids_, name).size() > 1) return conflict();
+    TERRANE_RETURN_IF_ERROR(CheckNotPrepared(core_, name));
+    ids.push_back(change.id());
+  }
+  if (ids.empty()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const IdHolders finder,
+                           IdHolders::Open(core_, collection, CopyId(part.copy_id()), ids, call_.reach()));
+  for (const v1::Change& change : part.changes()) {
+    if (!change.new_id()) continue;
+    TERRANE_ASSIGN_OR_RETURN(const auto holders, finder.Of({change.shard_key(), change.id()}, change.document()));
+    if (!std::ranges::all_of(holders, [this](const IdHolders::Holder& one) { return Deletes(one.copy, one.place()); }))
+      return conflict();
   }
   return absl::OkStatus();
 }
 
 TransactionWrite::Parts TransactionWrite::LoggedParts() const {
   Parts parts = changes_.parts;
-  for (v1::WriteEntry& part : parts) part.clear_validated_revision();
+  for (v1::WriteEntry& part : parts) {
+    part.clear_validated_revision();
+    part.clear_entries_revision();
+  }
   if (!AreOrderedWrites(parts)) return parts;
   v1::RetryRecord expiry;
   expiry.set_expires_ms(ExpiryOfRetries());
   for (v1::WriteEntry& part : parts) {
-    for (v1::Change& change : *part.mutable_changes()) expiry.AppendToString(change.mutable_retry());
+    for (v1::Change& change : *part.mutable_changes()) {
+      if (!change.retry().empty()) expiry.AppendToString(change.mutable_retry());
+    }
   }
   return parts;
 }
@@ -168,8 +243,7 @@ absl::Status CheckUnchanged(const Core& core, CopyId copy, const DocumentPlace& 
                             storage::Reach reach) {
   const LatchName name = DocumentLatch(copy, place.first, place.second);
   // This comes first: when a lock has ended, the history has its change.
-  if (core.applier->locks().Find([name](const Prepared& prepared) { return prepared.Locks(name); }))
-    return rpc::WriteConflict("another transaction is committing a change of the same document", name);
+  TERRANE_RETURN_IF_ERROR(CheckNotPrepared(core, name));
   TERRANE_ASSIGN_OR_RETURN(const CollectionId collection, CollectionOf(core, copy));
   TERRANE_ASSIGN_OR_RETURN(const SharedVersion old, core.applier->history().FirstAfter(collection, place, time, reach));
   if (old == nullptr) return absl::OkStatus();

@@ -46,10 +46,18 @@ class TransactionWrite : public WriteOperation {
   absl::Status AdmitChanges();
   bool HasNewValidator(const terrane::v1::WriteEntry& part) const;
   absl::Status ValidateAgain(const terrane::v1::WriteEntry& part) const;
-  absl::Status CheckOrderedWrites(const terrane::v1::WriteEntry& part, bool are_inserts) const;
+  absl::Status CheckPart(const terrane::v1::WriteEntry& part) const;
+  // For a change that must not have happened before. Returns whether its document is new, so that it needs no snapshot.
+  absl::StatusOr<bool> CheckIsFirst(const storage::ReadView& view, CopyId copy,
+                                    const terrane::v1::Change& change) const;
+  absl::Status CheckNewIds(const terrane::v1::WriteEntry& part) const;
+  // Whether this commit deletes the document, also in an earlier piece.
+  bool Deletes(CopyId copy, const DocumentPlace& place) const;
 
   const Changes changes_;
   std::vector<LatchName> latches_;
+  std::vector<LatchName> deleted_;  // sorted, like the next one
+  std::vector<LatchName> new_ids_;
 };
 
 // The proxy has heard of a feature level before this shard. After this answer, it tries again.

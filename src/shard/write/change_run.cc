@@ -70,6 +70,7 @@ void Target::ClearResult() {
   is_done = false;
   entry.reset();
   time = 0;
+  taken.clear();
   if (is_settled) return;
   is_repeated = false;
   error = absl::OkStatus();
@@ -94,6 +95,8 @@ bool ConcernsRequest(const absl::Status& error) {
 }
 
 Task<> ChangeRun::Change(std::span<Target> targets) {
+  const auto may_insert = [](const Target& target) { return IsInsert(target) || target.statement->upsert(); };
+  checks_ids_ = route_.checks_ids() && std::ranges::any_of(targets, may_insert) && IdHolders::CanFind(core_, copy());
   const std::string group = GroupOf(targets);
   Turn turn = Turn::kAlone;
   if (!group.empty()) {
@@ -107,17 +110,25 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
   latches.reserve(targets.size());
   for (const Target& target : targets) {
     if (!target.place.second.empty()) latches.push_back(DocumentLatch(copy(), target.place.first, target.place.second));
+    if (MayBringNewId(target)) latches.push_back(IdLatch(CollectionId(route_.collection_id()), target.place.second));
   }
   hold_ = co_await Callback<Latches::Hold>([&](auto then) { Acquire(std::move(latches), then); });
   WaitingGroups::Group waiting;
   if (turn == Turn::kFirst) waiting = groups_.Close(group);
 
+  bool may_miss_deletes = checks_ids_ && core_.early_writes->Any();
   while (true) {
     WaitingGroups::Group sharing;
     absl::StatusOr<Proposal> proposal = Draft(targets, &waiting, &sharing);
     if (!proposal.ok()) waiting.insert(waiting.end(), sharing.begin(), sharing.end());
     for (const WaitingGroups::Waiter& other : std::exchange(waiting, {})) other.resume(Turn::kAlone);
     if (!proposal.ok()) co_return proposal.status();
+    if (proposal->has_met_id && sharing.empty() && std::exchange(may_miss_deletes, false)) {
+      // A client may have been told that the other document is deleted.
+      for (Target& target : targets) target.ClearResult();
+      TERRANE_CO_RETURN_IF_ERROR(co_await AfterAnsweredWrites(""));
+      continue;
+    }
     if (proposal->entries.empty()) {
       const bool is_page = request_.statements(0).scope() == v1::WriteStatement::ALL;
       co_return is_page || std::ranges::any_of(targets, &Target::is_repeated) ? absl::OkStatus() : CheckOpen();
@@ -168,18 +179,30 @@ absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, 
   const storage::ReadView& view = *ground.view;
   TERRANE_RETURN_IF_ERROR(Look(view, targets));
   TERRANE_RETURN_IF_ERROR(Prefetch(view, targets));
-  Drafting drafting{
-      ChangeDraft({NewEntry(), core_.applier->IndexesOf(copy()), request_.ordered(), call_.statement != nullptr}), {}};
+  const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
+  Drafting drafting{.draft = ChangeDraft({NewEntry(), schema, request_.ordered(), call_.statement != nullptr}),
+                    .misses = {},
+                    .schema = schema};
+  if (call_.statement != nullptr) call_.statement->NoteEntries(schema == nullptr ? 0 : schema->schema_revision);
+  for (const Target& target : targets) {
+    if (MayBringNewId(target)) drafting.latched_ids.push_back(target.place.second);
+  }
+  std::ranges::sort(drafting.latched_ids);
   for (Target& target : targets) {
     if (drafting.draft.IsFull()) break;
+    // The proxy looks for duplicates after the request. No statement may have freed their values by then.
+    if (drafting.has_taken && !IsInsert(target) && target.statement->scope() != v1::WriteStatement::ALL &&
+        !target.statement->of_many())
+      break;
     if (&target != targets.data() && !IsInsert(target)) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
     TERRANE_ASSIGN_OR_RETURN(target.is_done, Decide(view, &target, &drafting));
     if (!target.is_done) target.ClearResult();
     if (!target.is_done || EndsWith(target)) break;
+    drafting.has_taken = drafting.has_taken || !target.taken.empty();
   }
   if (drafting.locked != 0 && !targets[0].is_done) return rpc::LockedByOpenTransaction(drafting.locked);
   if (!waiting->empty() && targets[0].entry) AddChangesOf(view, targets[0], &drafting, waiting, sharing);
-  Proposal proposal{ground.term, drafting.draft.TakeEntries()};
+  Proposal proposal{ground.term, drafting.draft.TakeEntries(), drafting.has_met_id};
   TERRANE_RETURN_IF_ERROR(PrepareEntries(view, &proposal.entries));
   return proposal;
 }
@@ -247,12 +270,22 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
   target->error = IsInsert(*target) ? MakeInsert(target, old.has_value(), &change) : MakeChange(target, old, &change);
   if (ConcernsRequest(target->error)) return target->error;
   if (target->has_vanished) return false;
+  const bool stores = !change.document().empty() && !change.deleted();
+  if (target->error.ok() && stores && !old && MayBringNewId(*target)) {
+    TERRANE_ASSIGN_OR_RETURN(const bool is_decided, CheckNewId(target, &change, drafting));
+    if (!is_decided) return false;
+  }
+  if (target->error.ok() && stores) CheckOtherChunks(target, change, old, *drafting);
   if (!target->error.ok()) {
     if (target->choice != nullptr) drafting->misses.push_back(target);
     return true;
   }
   change.set_added(IsInsert(*target) && version == nullptr);
-  return AddChange(target, std::move(change), old, drafting);
+  if (!AddChange(target, std::move(change), old, drafting)) return false;
+  // A unique index may still refuse the upsert. Then it searches again.
+  if (target->choice != nullptr && !old && drafting->schema != nullptr && drafting->schema->ChecksUnique())
+    drafting->misses.push_back(target);
+  return true;
 }
 
 absl::Status ChangeRun::MakeInsert(Target* target, bool exists, v1::Change* change) const {
@@ -297,7 +330,8 @@ absl::Status ChangeRun::MakeChange(Target* target, std::optional<std::string_vie
 bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::string_view> old,
                           Drafting* drafting) const {
   const v1::WriteStatement& statement = *target->statement;
-  const bool is_named = statement.scope() == v1::WriteStatement::NAMED && statement.sort_key().empty();
+  const bool is_named =
+      statement.scope() == v1::WriteStatement::NAMED && statement.sort_key().empty() && !statement.of_many();
   const bool has_found = target->counts.matched() + target->counts.inserted() > 0;
   // A repeated request must not let a statement find what a later one has written. So it needs a record of its miss, or
   // the later one waits for the next request.
@@ -355,6 +389,7 @@ bool ChangeRun::PassesLocks(const Target& target, const v1::Change& change, std:
 bool ChangeRun::EndsWith(const Target& target) const {
   // The next statement must see the document under its new key. Outside of transactions, the proxy puts it there.
   if (target.error.ok()) return target.changes_key;
+  if (rpc::AsksForTransaction(target.error)) return target.statement->scope() != v1::WriteStatement::ALL;
   return request_.ordered() || target.statement->scope() == v1::WriteStatement::ALL ||
          rpc::ReasonOf(target.error) == v1::ErrorDetail::SHARD_KEY_CHANGED;
 }

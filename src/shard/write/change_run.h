@@ -3,12 +3,14 @@
 #pragma once
 
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "shard/write/change_draft.h"
+#include "shard/write/id_holders.h"
 #include "shard/write/modification.h"
 #include "shard/write/waiting_groups.h"
 #include "shard/write/write_operation.h"
@@ -42,6 +44,7 @@ struct Target {
   uint64_t time = 0;            // of the last change of its request
   absl::Status error;
   terrane::v1::RetryRecord counts;
+  std::vector<terrane::v1::GlobalValue> taken;  // in a transaction
 
   void ClearResult();
   // Takes the result from the retry record of an earlier attempt.
@@ -73,6 +76,7 @@ class ChangeRun : public WriteOperation {
   struct Proposal {
     Term term;
     std::vector<terrane::v1::ShardEntry> entries;
+    bool has_met_id = false;  // a statement fails, because another document has its new `_id`
   };
   // What the statements so far mean for the next one.
   struct Drafting {
@@ -80,6 +84,12 @@ class ChangeRun : public WriteOperation {
     std::vector<const Target*> misses;  // searches that leave no retry record
     LatchName passed = 0;               // the last document that no open transaction has locked
     LatchName locked = 0;               // what the last statement must wait for; 0: nothing
+    std::shared_ptr<const IndexesOfCopy> schema{};
+    bool has_taken = false;                       // a value of a global index
+    std::vector<std::string_view> latched_ids{};  // sorted; those that may be new
+    std::optional<IdHolders> holders{};           // from the first new `_id` on
+    std::set<std::string_view> new_ids{};
+    bool has_met_id = false;
   };
 
   // Empty: the write joins no group.
@@ -92,6 +102,11 @@ class ChangeRun : public WriteOperation {
   absl::StatusOr<bool> Decide(const storage::ReadView& view, Target* target, Drafting* drafting) const;
   absl::Status MakeChange(Target* target, std::optional<std::string_view> old, terrane::v1::Change* change) const;
   absl::Status MakeInsert(Target* target, bool exists, terrane::v1::Change* change) const;
+  // change_rules.cc. These two may set the target's error. False: as for Decide.
+  absl::StatusOr<bool> CheckNewId(Target* target, terrane::v1::Change* change, Drafting* drafting) const;
+  void CheckOtherChunks(Target* target, const terrane::v1::Change& change, std::optional<std::string_view> old,
+                        const Drafting& drafting) const;
+  bool MayBringNewId(const Target& target) const;
   bool AddChange(Target* target, terrane::v1::Change change, std::optional<std::string_view> old,
                  Drafting* drafting) const;
   bool PassesLocks(const Target& target, const terrane::v1::Change& change, std::optional<std::string_view> old,
@@ -103,6 +118,7 @@ class ChangeRun : public WriteOperation {
   absl::Status TakeResults(std::span<Target> targets, const std::vector<replication::ProposeResult>& results) const;
 
   WaitingGroups& groups_;
+  bool checks_ids_ = false;
   // This field and the next: made when a statement first needs them.
   mutable std::optional<DocumentCheck> check_of_inserts_;
   mutable terrane::v1::RetryRecord record_head_;  // id and expiry

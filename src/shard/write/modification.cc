@@ -61,7 +61,7 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
     result.matches_everything_ = false;
   }
   if (!result.deletes()) TERRANE_RETURN_IF_ERROR(result.ParseUpdate(statement));
-  if (statement.scope() != v1::WriteStatement::ALL) result.AllowKeyChange(core, call, copy);
+  if (statement.scope() != v1::WriteStatement::ALL && !statement.of_many()) result.AllowKeyChange(core, call, copy);
   if (statement.has_returned()) TERRANE_RETURN_IF_ERROR(result.ParseReturned(statement.returned()));
   if (!statement.sort().empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.order_, document::SortOrder::Parse(statement.sort()));
@@ -106,10 +106,11 @@ absl::Status Modification::CheckShardKey(std::string_view document, std::string_
   if (!allows_missing_key_) encoded = pattern_.EncodeFromDocument(document);
   if (!encoded.ok()) return rpc::WithReason(encoded.status(), v1::ErrorDetail::SHARD_KEY_MISSING);
 
-  return rpc::WithReason(InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString(),
-                                         ", unless it changes one document, no resharding runs, and it is part of a "
-                                         "transaction or has that key in its filter"),
-                         v1::ErrorDetail::SHARD_KEY_CHANGED);
+  return rpc::WithReason(
+      InvalidArgument("an update must not change the value of the shard key ", pattern_.ToString(),
+                      ", unless it changes one document, ", knows_version_02_.ok() ? "" : "no resharding runs, ",
+                      "and it is part of a transaction or has that key in its filter"),
+      v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
 absl::Status Modification::CheckForReplicas(std::string_view document) const {
@@ -140,11 +141,11 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
 
 void Modification::AllowKeyChange(const Core& core, const CallState& call, CopyId copy) {
   if (call.statement == nullptr || !may_change_shard_key_ || deletes() || !call.statement->may_change_key()) return;
-  // A resharding would get the deletion and the insert in any order, perhaps under the same new key.
+  // A resharding gets the deletion and the insert in any order, and older versions keep no rivals (rivals.h).
   const auto ownership = core.applier->View();
   const auto is_resharded = [](const OwnedChunk* chunk) { return !chunk->next_shard_key.empty(); };
-  allows_key_change_ =
-      core.proposer->Knows(kPrepareLevel) && std::ranges::none_of(ownership->OfCopy(copy), is_resharded);
+  allows_key_change_ = knows_version_02_.ok() || (core.proposer->Knows(kPrepareLevel) &&
+                                                  std::ranges::none_of(ownership->OfCopy(copy), is_resharded));
 }
 
 absl::Status Modification::ParseReturned(const v1::ReturnedDocument& returned) {

@@ -13,7 +13,9 @@
 #include "common/status.h"
 #include "routing/statement_keys.h"
 #include "rpc/part_status.h"
+#include "rpc/transaction_errors.h"
 #include "shard/read/shard_search.h"
+#include "shard/retry_records.h"
 #include "shard/write/change_run.h"
 #include "shard/write/request_parts.h"
 #include "shard/write/write_path.h"
@@ -64,11 +66,21 @@ class RangeChange : public ChangeRun {
   }
 
   // After Run has succeeded. If a document has failed or must wait, the next page begins with it.
-  void Report(v1::RetryRecord* sum, v1::RangeProgress* progress, v1::ShardWriteResponse* response) const {
+  void Report(v1::WriteResult* result, v1::RangeProgress* progress, v1::ShardWriteResponse* response) const {
+    v1::RetryRecord* const sum = result->mutable_counts();
     response->set_write_time(std::max(response->write_time(), entry_time_));
     const auto done = static_cast<size_t>(std::ranges::find_if_not(targets_, HasSucceeded) - targets_.begin());
     const std::optional<Key> end = done < targets_.size() ? page_.matches[done - 1] : page_.last;
-    for (const Target& target : std::span(targets_).first(done)) AddCounts(target.counts, sum);
+    for (const Target& target : std::span(targets_).first(done)) {
+      if (target.error.ok()) {
+        AddCounts(target.counts, sum);
+        result->mutable_taken()->Add(target.taken.begin(), target.taken.end());
+        continue;
+      }
+      v1::DocumentId& deferred = *progress->add_deferred();
+      deferred.mutable_shard_key()->assign(target.place.first);
+      deferred.mutable_id()->assign(target.place.second);
+    }
     for (const auto& [key, counts] : recorded_) {
       if (!end || key <= *end) AddCounts(counts, sum);
     }
@@ -77,7 +89,9 @@ class RangeChange : public ChangeRun {
   }
 
  private:
-  static bool HasSucceeded(const Target& target) { return target.is_done && target.error.ok(); }
+  static bool HasSucceeded(const Target& target) {
+    return target.is_done && (target.error.ok() || rpc::AsksForTransaction(target.error));
+  }
   const v1::WriteStatement& statement() const { return request_.statements(0); }
   absl::Status CheckOwned() const override { return CheckRange(core_, route_, page_.keys, true); }
 
@@ -117,7 +131,7 @@ class RangeChange : public ChangeRun {
   absl::Status TakeRecord(Key key, std::string_view bytes) {
     v1::RetryRecord record;
     if (!record.ParseFromString(std::string(bytes))) return DataLoss("a stored retry record is damaged");
-    if (record.left_behind()) return absl::OkStatus();
+    if (record.left_behind() || IsBareOutcome(bytes)) return absl::OkStatus();
     // If a statement is repeated from an old token, it meets its retry records in the order in which they were made. If
     // it is slower than the first run, it gets closer and closer to records that have expired, and would change their
     // documents again. So it stops before that.
@@ -198,7 +212,7 @@ class PageSearch : public WriteOperation {
     std::vector<absl::Status> answers(parts.size());
     for (size_t i = 0; i < parts.size(); ++i) {
       answers[i] = co_await running[i];
-      if (answers[i].ok()) parts[i]->Report(result.mutable_counts(), result.mutable_ranges(reached[i]), &response_);
+      if (answers[i].ok()) parts[i]->Report(&result, result.mutable_ranges(reached[i]), &response_);
     }
     // Otherwise the statement would first change all later ranges.
     if (absl::IsInvalidArgument(answers[0]) || absl::IsAlreadyExists(answers[0]))

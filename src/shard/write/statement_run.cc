@@ -1,4 +1,6 @@
 // Runs statements that change at most one document each. Those that do not name their document search for it first.
+#include <absl/container/flat_hash_set.h>
+
 #include <algorithm>
 #include <memory>
 #include <utility>
@@ -64,6 +66,7 @@ class ChunkStatements : public ChangeRun {
       if (target.is_done || target.entry) rpc::SetStatusOfPart(target.error, &result);
       if (!target.is_done || !target.error.ok()) continue;
       result.set_repeated(target.is_repeated);
+      result.mutable_taken()->Add(target.taken.begin(), target.taken.end());
       response->set_write_time(std::max(response->write_time(), target.time));
       if (target.modification != nullptr) result.mutable_counts()->Swap(&target.counts);
     }
@@ -121,8 +124,14 @@ class ChunkStatements : public ChangeRun {
   // The store takes sorted documents much faster. But the first of two equal unique values must win.
   void SortInserts() {
     const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
-    if (request_.ordered() || (schema != nullptr && (schema->ChecksUnique() || schema->options.has_capped_bytes())))
+    if (request_.ordered() || (schema != nullptr && (schema->ChecksUnique() || schema->options.has_capped_bytes() ||
+                                                     schema->GlobalSince(v1::GlobalIndex::ANNOUNCED) != 0)))
       return;
+    if (route_.checks_ids() && IdHolders::CanFind(core_, copy())) {
+      absl::flat_hash_set<std::string_view> ids(indexes_.size());
+      for (const int index : indexes_) ids.insert(request_.statements(index).id());
+      if (ids.size() < indexes_.size()) return;
+    }
     std::ranges::stable_sort(indexes_, {}, [this](int index) {
       return DocumentPlace(request_.statements(index).shard_key(), request_.statements(index).id());
     });
@@ -202,7 +211,7 @@ class ChunkStatements : public ChangeRun {
     TERRANE_ASSIGN_OR_RETURN(const auto records, view.FindRetry(copies, request_.session(), statement.number()));
     for (const storage::FoundRetry& found : records) {
       const bool has_key = routing::NamesShardKey(statement);
-      if (has_key ? found.shard_key != statement.shard_key() : IsBareOutcome(found.record)) continue;
+      if ((has_key && found.shard_key != statement.shard_key()) || IsBareOutcome(found.record)) continue;
       v1::RetryRecord record;
       if (!record.ParseFromString(found.record)) return DataLoss("a stored retry record is damaged");
       target->Repeat(std::move(record));

@@ -145,6 +145,10 @@ Task<> WriteOperation::AfterEarlyWrites(std::vector<CopyRange> ranges, std::vect
         then(absl::OkStatus());
     }));
   }
+  co_return co_await AfterAnsweredWrites(except);
+}
+
+Task<> WriteOperation::AfterAnsweredWrites(std::string_view except) {
   if (!core_.early_writes->Any()) co_return absl::OkStatus();
   co_await Callback<bool>([&](auto then) { core_.early_writes->WhenEnded([then] { then(true); }, except); });
   co_return co_await OnWorker();

@@ -76,6 +76,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   // `except`: see EarlyWrites.
   Task<> AfterEarlyWrites(std::vector<CopyRange> ranges, std::vector<const document::Filter*> filters,
                           std::string except = "");
+  // Only those that were answered early.
+  Task<> AfterAnsweredWrites(std::string_view except);
   // Continues the coroutine on a worker.
   struct WorkerAwaiter : std::suspend_always {
     bool await_suspend(std::coroutine_handle<> waiting);

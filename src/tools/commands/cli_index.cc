@@ -133,6 +133,8 @@ std::string OptionsText(const v1::Index& index) {
   std::vector<std::string> words;
   if (index.unique()) words.push_back("unique");
   if (index.prepare_unique()) words.push_back("refuses new duplicates");
+  if (index.has_global())
+    words.emplace_back(index.global().stage() == v1::GlobalIndex::READY ? "global" : "becomes global");
   if (index.sparse()) words.push_back("sparse");
   if (index.hidden()) words.push_back("hidden");
   if (!index.filter().empty()) words.push_back("for " + document::ToRelaxedJson(index.filter()));

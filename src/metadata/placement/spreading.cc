@@ -1,0 +1,113 @@
+#include "metadata/placement/spreading.h"
+
+#include <mutex>
+#include <optional>
+
+#include "common/random.h"
+#include "common/status.h"
+#include "metadata/catalog/collection_frontend.h"
+#include "metadata/node.h"
+#include "metadata/state/global_indexes.h"
+#include "metadata/state/resharding.h"
+
+namespace terrane::metadata {
+namespace {
+
+std::string WhyItCannotSpread(const v1::Collection& collection) {
+  if (!collection.unsharded()) return "it has a shard key";
+  if (collection.options().has_view_on()) return "it is a view";
+  if (collection.options().has_capped_bytes()) return "it is capped";
+  if (IsBeingResharded(collection)) return "it is being resharded";
+  if (collection.write_gate().closed()) return "it is closed to writes";
+  const std::string& name = collection.name();
+  return name.find(".tmp.agg_out.") == name.find('.') ? "$out is filling it" : "";
+}
+
+absl::StatusOr<v1::CommandResult> CommitSpread(Node& node, const std::string& name, const std::string& note,
+                                               MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.set_note(note);
+  command.mutable_shard_collection()->set_name(name);
+  command.mutable_shard_collection()->set_spreads(true);
+  return node.Commit(std::move(command), deadline);
+}
+
+}  // namespace
+
+std::string WhyBalancerKeepsWhole(const v1::Collection& collection) {
+  return collection.balancing().never_spread() ? "that is forbidden for it (terrane balancer set --spread on)"
+                                               : WhyItCannotSpread(collection);
+}
+
+absl::StatusOr<v1::Collection> CollectionToPlace(Node& node, const std::string& name) {
+  std::optional<v1::Collection> found;
+  node.Read([&](const State& state) {
+    if (const State::CollectionEntry* const entry = state.FindCollection(name)) found = entry->record;
+  });
+  if (!found) return NoSuchCollection(node, name);
+  return *std::move(found);
+}
+
+absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::string& note, MonotonicTime deadline) {
+  const std::unique_lock lock(node.sharding_mutex(), std::try_to_lock);
+  if (!lock.owns_lock()) return Aborted("a collection is being changed");
+  TERRANE_ASSIGN_OR_RETURN(const v1::Collection now, CollectionToPlace(node, seen.name()));
+  if (now.id() != seen.id() || now.balancing().off() || !WhyBalancerKeepsWhole(now).empty() || !PolicyOf(node).spreads)
+    return Aborted("the collection has changed meanwhile");
+  return CommitSpread(node, now.name(), note, deadline).status();
+}
+
+absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const QueriesOfCollection& queries_of,
+                                                          const v1::SpreadCollectionRequest& request,
+                                                          MonotonicTime deadline) {
+  constexpr std::chrono::seconds kTimeForProxiesToLearn(2);
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion02Level));
+  const std::string& name = request.collection();
+  TERRANE_ASSIGN_OR_RETURN(v1::Collection collection, CollectionToPlace(node, name));
+  if (const std::string why = WhyItCannotSpread(collection); !collection.spread() && !why.empty())
+    return FailedPrecondition(name, " cannot be spread, because ", why);
+  v1::SpreadCollectionResponse response;
+  std::string note = StrCat("an operator spreads ", name, " by ranges of _id.");
+  for (const std::string& cost : workload::CostsOfSpreading(collection, queries_of(name))) {
+    StrAppend(&note, " ", cost);
+    response.add_costs(cost);
+  }
+  if (!collection.spread() && !request.dry_run()) {
+    std::unique_lock lock(node.sharding_mutex());
+    TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, CommitSpread(node, name, note, deadline));
+    lock.unlock();
+    node.proxies().AwaitConfirmations(result.revision(), kTimeForProxiesToLearn);
+    TERRANE_ASSIGN_OR_RETURN(collection, CollectionToPlace(node, name));
+  }
+  response.set_waits_for_indexes(WaitsForGlobalIndexes(collection));
+  *response.mutable_collection() = std::move(collection);
+  return response;
+}
+
+absl::StatusOr<v1::ConfigureBalancingResponse> SetBalancingOptions(Node& node,
+                                                                   const v1::ConfigureBalancingRequest& request,
+                                                                   MonotonicTime deadline) {
+  constexpr int64_t kMostChunkMegabytes = 1'000'000;
+  const int64_t bytes = request.options().chunk_bytes();
+  if (bytes != 0 && (bytes < balancer::kMegabyte || bytes > kMostChunkMegabytes * balancer::kMegabyte))
+    return InvalidArgument("chunk_bytes must be 0, or from 1 to ", kMostChunkMegabytes, " MB");
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion02Level));
+  TERRANE_RETURN_IF_ERROR(CollectionToPlace(node, request.collection()).status());
+  if (request.options().ByteSizeLong() > 0) {
+    v1::MetadataCommand command;
+    command.set_request_id(NewUniqueBytes());
+    command.mutable_configure_balancing()->set_collection(request.collection());
+    *command.mutable_configure_balancing()->mutable_options() = request.options();
+    // So no spread that was planned before follows this command.
+    const std::unique_lock lock(node.sharding_mutex());
+    TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());
+  }
+  v1::ConfigureBalancingResponse response;
+  TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(), CollectionToPlace(node, request.collection()));
+  return response;
+}
+
+}  // namespace terrane::metadata

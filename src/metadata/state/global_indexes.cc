@@ -1,0 +1,67 @@
+#include "metadata/state/global_indexes.h"
+
+#include <algorithm>
+
+#include "document/value.h"
+#include "metadata/state/resharding.h"
+
+namespace terrane::metadata {
+namespace {
+
+bool IsLocalIn(const v1::Collection& collection, const v1::Index& index) {
+  return collection.unsharded() || ContainsShardKey(index, collection.shard_key());
+}
+
+bool NeedsEntries(const v1::Collection& collection, const v1::Index& index) {
+  if ((!index.unique() && !index.prepare_unique()) || index.state() == v1::Index::FAILED) return false;
+  if (!IsLocalIn(collection, index)) return true;
+  const v1::Resharding& resharding = collection.resharding();
+  const bool ends_being_unique = index.name() == "_id_" && !index.collation().empty();
+  return IsBeingResharded(collection) && IsBeforeSwitch(resharding) && resharding.kind() != v1::UNSHARD &&
+         !ends_being_unique && !ContainsShardKey(index, resharding.new_key());
+}
+
+bool FitGlobalIndex(const v1::Collection& collection, bool has_one_chunk, v1::Index* index) {
+  const bool was_global = index->has_global();
+  if (!NeedsEntries(collection, *index)) {
+    index->clear_global();
+    return was_global;
+  }
+  v1::GlobalIndex& global = *index->mutable_global();
+  // The entries have the old shard keys of their documents.
+  if (IsBeingFilled(collection)) global.clear_next_sweep_ms();
+  // A shard's own check is exact only while equal values lie in one chunk. It stays until the entries can replace it.
+  const bool alone = global.alone() || (!IsLocalIn(collection, *index) && (!has_one_chunk || !LacksEntries(*index)));
+  const bool changes = !was_global || alone != global.alone();
+  global.set_alone(alone);
+  return changes;
+}
+
+}  // namespace
+
+bool ContainsShardKey(const v1::Index& index, const std::string& shard_key) {
+  bool contains = index.collation().empty();
+  for (const document::Field& field : document::Fields(shard_key))
+    contains = contains && document::FindDirect(index.key(), field.name).value_or(document::ValueView()).IsNumber();
+  return contains;
+}
+
+bool FitGlobalIndexes(v1::Collection* collection, bool has_one_chunk) {
+  bool changes = false;
+  for (v1::Index& index : *collection->mutable_indexes())
+    changes = FitGlobalIndex(*collection, has_one_chunk, &index) || changes;
+  return changes;
+}
+
+const v1::Index* UnreadyGlobalIndex(const v1::Collection& collection) {
+  const auto found = std::ranges::find_if(collection.indexes(), LacksEntries);
+  return found == collection.indexes().end() ? nullptr : &*found;
+}
+
+bool WaitsForGlobalIndexes(const v1::Collection& collection) {
+  return std::ranges::any_of(collection.indexes(), [&collection](const v1::Index& index) {
+    return index.has_global() && !index.global().alone() && !IsLocalIn(collection, index);
+  });
+}
+
+}  // namespace terrane::metadata

@@ -1,0 +1,268 @@
+#include "proxy/global/entries.h"
+
+#include <algorithm>
+#include <numeric>
+#include <set>
+
+#include "document/builder.h"
+#include "document/key_encoding.h"
+#include "proxy/route/key_order.h"
+#include "proxy/transaction/transaction.h"
+#include "proxy/write/shard_write.h"
+#include "rpc/part_status.h"
+
+namespace terrane::proxy {
+namespace {
+
+// Empty: there is no such document. It waits for a commit that changes it.
+Task<absl::StatusOr<std::string>> ReadWhole(const CallEnvironment* calls, CallScope scope, const std::string& shard_key,
+                                            const std::string& id, const v1::ReadOptions& read) {
+  const auto get = std::make_shared<ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>>(calls, scope, shard_key,
+                                                                                          /*write=*/false, kGet);
+  get->request.mutable_key()->set_shard_key(shard_key);
+  get->request.mutable_key()->set_id(id);
+  *get->request.mutable_read() = read;
+  get->request.mutable_read()->set_whole_commits(true);
+  const absl::StatusOr<bool> was_sent = co_await get->Await();
+  if (!was_sent.ok()) co_return was_sent.status();
+  co_return std::move(*get->response.mutable_document());
+}
+
+// The same for all documents with these `_id`s, outside of any transaction. `take` gets each.
+Task<> ReadByIds(const StatementContext& context, const OpenCollection& collection, const document::ArrayBuilder& ids,
+                 const std::function<absl::Status(std::string_view)>& take) {
+  v1::ShardScanRequest request;
+  request.mutable_read()->set_whole_commits(true);
+  TERRANE_CO_ASSIGN_OR_RETURN(
+      *request.mutable_filter(),
+      collection.FilterOf(v1::BSON,
+                          document::Builder().Append("_id", document::Builder().Append("$in", ids)).Finish()));
+  TERRANE_CO_ASSIGN_OR_RETURN(const FilterPlan plan, PlanFilter(collection.pattern, request.filter()));
+  const auto walk =
+      WalkInKeyOrder({context.environment->calls, {collection.id}, [&context] { return context.NextDeadline(); }},
+                     PiecesOf(plan), kScan, std::move(request));
+  absl::Status status;
+  for (bool is_last = false; !is_last && status.ok();) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page,
+                                co_await Callback<absl::StatusOr<WalkPage>>([&](auto then) { walk->Next(then); }));
+    for (const std::string_view found : page.documents) status.Update(take(found));
+    is_last = page.is_last;
+  }
+  walk->Stop();
+  co_return status;
+}
+
+// Reads each document once, however many of the entries name it.
+class HolderSearch {
+ public:
+  HolderSearch(const StatementContext& context, const OpenGlobalIndex& index,
+               std::span<const routing::GlobalEntry> entries)
+      : context_(context),
+        collection_(*context.collection),
+        index_(index),
+        entries_(entries),
+        keys_(entries.size()),
+        statement_(context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr) {}
+
+  Task<absl::StatusOr<std::vector<std::string>>> Run() {
+    constexpr size_t kReadsAtOnce = 32;
+    for (size_t i = 0; i < entries_.size(); ++i) {
+      const routing::GlobalEntry& entry = entries_[i];
+      (entry.collection == collection_.id ? by_place_[{entry.shard_key, entry.id}] : by_id_[entry.id]).push_back(i);
+    }
+    absl::Status status;
+    for (auto next = by_place_.begin(); next != by_place_.end() && status.ok();) {
+      std::vector<Task<>> reads;
+      for (; next != by_place_.end() && reads.size() < kReadsAtOnce; ++next)
+        reads.push_back(ReadAt(next->first, next->second));
+      for (const Task<>& read : reads) {
+        const absl::Status of_one = co_await read;
+        status.Update(of_one);
+      }
+    }
+    if (status.ok() && !by_id_.empty()) status = co_await ReadResharded();
+    if (!status.ok()) co_return status;
+    co_return std::move(keys_);
+  }
+
+ private:
+  using Place = std::pair<std::string, std::string>;
+  using Numbers = std::vector<size_t>;  // of entries
+
+  std::optional<std::string> OwnVersion(const Place& place) const {
+    if (statement_ == nullptr) return std::nullopt;
+    return statement_->transaction->WithChanges([&](const WriteSet& changes) {
+      return changes.Find({collection_.id, place.first, place.second});
+    });
+  }
+
+  Task<> ReadAt(const Place& place, const Numbers& numbers) {
+    if (const std::optional<std::string> own = OwnVersion(place)) co_return Look(place, *own, numbers);
+    const CallScope scope{collection_.id, context_.NextDeadline()};
+    TERRANE_CO_ASSIGN_OR_RETURN(const std::string stored,
+                                co_await ReadWhole(context_.environment->calls, scope, place.first, place.second,
+                                                   v1::ReadOptions::default_instance()));
+    co_return Look(place, stored, numbers);
+  }
+
+  // The search may miss a document that changes its shard key. But that writes its entries anew.
+  Task<> ReadResharded() {
+    document::ArrayBuilder ids;
+    for (const auto& one : by_id_) {
+      std::string_view encoded = one.first;
+      TERRANE_CO_ASSIGN_OR_RETURN(const document::Value id, document::DecodeKey(&encoded));
+      ids.Add(id);
+    }
+    const std::function<absl::Status(std::string_view)> take = [this](std::string_view stored) -> absl::Status {
+      Place place;
+      TERRANE_ASSIGN_OR_RETURN(place.first, collection_.pattern.EncodeWithNulls(stored));
+      TERRANE_ASSIGN_OR_RETURN(place.second, document::EncodeIdFromDocument(stored));
+      const std::optional<std::string> own = OwnVersion(place);
+      return Look(place, own ? std::string_view(*own) : stored, by_id_[place.second]);
+    };
+    co_return co_await ReadByIds(context_, collection_, ids, take);
+  }
+
+  absl::Status Look(const Place& place, std::string_view bson, const Numbers& numbers) {
+    if (bson.empty()) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(const document::IndexKey::Entries has, index_.key.EntriesOf(bson));
+    std::set<std::string> names;
+    for (const std::string& values : has.values) names.insert(NameOfValue(values));
+    for (const size_t i : numbers) {
+      // Two documents can have the same `_id`, and one of them may be the one that wants the value.
+      if (names.contains(entries_[i].name) && (keys_[i].empty() || !OwnVersion(place))) keys_[i] = place.first;
+    }
+    return absl::OkStatus();
+  }
+
+  const StatementContext& context_;
+  const OpenCollection& collection_;
+  const OpenGlobalIndex& index_;
+  const std::span<const routing::GlobalEntry> entries_;
+  std::vector<std::string> keys_;  // each read writes its own elements
+  const std::shared_ptr<InTransaction> statement_;
+  std::map<Place, Numbers> by_place_;
+  std::map<std::string, Numbers> by_id_;
+};
+
+// An older snapshot lacks entries.
+bool IsBeforeIndex(const StatementContext& context, const OpenGlobalIndex& index) {
+  const std::shared_ptr<InTransaction> statement =
+      context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
+  const uint64_t time = statement != nullptr ? statement->transaction->time() : 0;
+  return time != 0 && WallOfHybrid(time).count() <= index.definition.global().ready_ms();
+}
+
+}  // namespace
+
+Task<absl::StatusOr<std::shared_ptr<const OpenGlobalIndex>>> OpenGlobal(StatementContext* context,
+                                                                        CollectionId collection, CollectionId entries) {
+  const StatementEnvironment& environment = *context->environment;
+  for (bool is_fresh = false;; is_fresh = true) {
+    TERRANE_CO_ASSIGN_OR_RETURN(context->collection, environment.catalog->Known(collection));
+    const OpenCollection* const known = context->collection.get();
+    std::shared_ptr<const OpenGlobalIndex> index = known != nullptr ? known->GlobalIndexOf(entries) : nullptr;
+    if (index == nullptr && known != nullptr && !known->KnowsGlobalIndexes())
+      co_return FailedPrecondition(
+          "this proxy has other libraries than those that have made a unique index of the collection");
+    if (index != nullptr || is_fresh) co_return index;
+    TERRANE_CO_RETURN_IF_ERROR(
+        co_await Callback([&](auto then) { environment.calls->refresher->Refresh(context->NextDeadline(), then); }));
+  }
+}
+
+void Lookup::Narrow(FilterPlan* plan) const {
+  if (!is_known) return;
+  if (entry) return plan->KeepOnly({entry->shard_key, document::PrefixEnd(entry->shard_key)});
+  plan->ranges.clear();
+  plan->range_filters.clear();
+}
+
+std::optional<NamedValue> ValueToLookUp(const StatementContext& context, const FilterPlan& plan,
+                                        const v1::SearchOptions& search, const v1::ReadOptions& read) {
+  // The followers of two shards are at different times.
+  if (context.collection->global_indexes.empty() || plan.ranges.empty() || read.mode() == v1::FOLLOWER)
+    return std::nullopt;
+  const auto map = context.environment->calls->table->Get();
+  const routing::ChunkRoute* const first = map->Find(context.collection->id, plan.ranges.front().min);
+  if (first != nullptr && first->range.Contains(plan.ranges.back())) return std::nullopt;
+  return ValueInFilter(*context.collection, plan, search);
+}
+
+Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const NamedValue& value,
+                                    const v1::ReadOptions& read) {
+  Lookup lookup;
+  if (IsBeforeIndex(context, *value.index)) co_return lookup;
+  const CallScope scope{value.index->entries(), context.NextDeadline(), context.caller};
+  const std::string key = routing::KeyOfEntry(value.name);
+  const std::string id = routing::IdOfEntry(value.name);
+  const absl::StatusOr<std::string> stored = co_await ReadWhole(context.environment->calls, scope, key, id, read);
+  if (absl::IsNotFound(stored.status()) || IsBeforeIndex(context, *value.index)) co_return lookup;
+  if (!stored.ok()) co_return stored.status();
+  lookup.is_known = true;
+  if (stored->empty()) co_return lookup;
+  TERRANE_CO_ASSIGN_OR_RETURN(routing::GlobalEntry entry, routing::GlobalEntry::Parse(*stored));
+  lookup.is_known = entry.collection == context.collection->id;
+  lookup.entry = std::move(entry);
+  co_return lookup;
+}
+
+Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(const StatementContext& context,
+                                                                              std::span<const WantedEntry> wanted) {
+  std::map<std::string, routing::GlobalEntry> found;
+  if (wanted.empty()) co_return found;
+  OpenCollection entries;
+  entries.id = wanted[0].index->entries();
+  document::ArrayBuilder names;
+  for (const WantedEntry& one : wanted) names.Add(document::Value::Binary(one.entry.name));
+  const std::function<absl::Status(std::string_view)> take = [&found](std::string_view stored) -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(const routing::GlobalEntry entry, routing::GlobalEntry::Parse(stored));
+    found.emplace(entry.name, entry);
+    return absl::OkStatus();
+  };
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, entries, names, take));
+  co_return found;
+}
+
+Task<absl::StatusOr<std::vector<std::string>>> FindHolders(const StatementContext& context,
+                                                           const OpenGlobalIndex& index,
+                                                           std::span<const routing::GlobalEntry> entries) {
+  HolderSearch search(context, index, entries);
+  co_return co_await search.Run();
+}
+
+v1::WriteStatement StatementFor(const routing::GlobalEntry& entry) {
+  v1::WriteStatement statement;
+  statement.set_shard_key(routing::KeyOfEntry(entry.name));
+  statement.set_id(routing::IdOfEntry(entry.name));
+  return statement;
+}
+
+Task<absl::StatusOr<std::vector<v1::RetryRecord>>> WriteEntries(const StatementContext& context, CollectionId entries,
+                                                                std::span<const v1::WriteStatement> statements) {
+  constexpr int kMostEntriesOfRequest = 1000;
+  std::vector<size_t> order(statements.size());
+  std::iota(order.begin(), order.end(), 0);
+  std::ranges::stable_sort(order, {}, [statements](size_t i) { return std::string_view(statements[i].shard_key()); });
+  std::vector<v1::RetryRecord> counts(statements.size());
+  for (size_t done = 0; done < order.size();) {
+    const auto map = context.environment->calls->table->Get();
+    const routing::ChunkRoute* const chunk = map->Find(entries, statements[order[done]].shard_key());
+    ShardWrite write(context.environment->calls, {entries, context.NextDeadline(), context.caller});
+    write.request.set_ordered(true);
+    for (const size_t i : std::span(order).subspan(done)) {
+      const bool fits = chunk != nullptr && chunk->range.Contains(statements[i].shard_key());
+      if (write.request.statements_size() >= (fits ? kMostEntriesOfRequest : 1)) break;
+      *write.request.add_statements() = statements[i];
+    }
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool was_sent, co_await write.Send());
+    for (v1::WriteResult& result : *write.response.mutable_results()) {
+      if (!was_sent || !result.done()) break;
+      TERRANE_CO_RETURN_IF_ERROR(rpc::StatusOfPart(result));
+      counts[order[done++]].Swap(result.mutable_counts());
+    }
+  }
+  co_return counts;
+}
+
+}  // namespace terrane::proxy

@@ -1,0 +1,43 @@
+#include "proxy/write/holder_write.h"
+
+#include "proxy/global/entries.h"
+#include "proxy/write/one_document.h"
+
+namespace terrane::proxy {
+namespace {
+
+bool MayRepeatSince(const WriteContext& context, int64_t wall_ms) {
+  return context.is_repeatable && !context.in_transaction() &&
+         WallTime(context.NowMs() - wall_ms) < routing::kEntriesRemember;
+}
+
+}  // namespace
+
+Task<std::optional<Counts>> ChangeHolder(const WriteContext& context, Write write, const NamedValue& value) {
+  // The proxy itself repeats statements at the switch of a resharding.
+  if (!context.in_transaction() && context.environment->catalog->Frozen(*context.collection) != nullptr)
+    co_return std::nullopt;
+  write.statement.set_upsert(false);
+  write.statement.clear_sort();
+  write.plan.id.reset();  // so its retry record can be found without its document
+  Lookup before;
+  while (true) {
+    const absl::StatusOr<Lookup> lookup = co_await LookUp(context, value, v1::ReadOptions::default_instance());
+    if (!lookup.ok()) co_return Counts(lookup.status());
+    const std::optional<routing::GlobalEntry>& entry = lookup->entry;
+    if (!lookup->is_known || (entry && entry->takes > 1 && MayRepeatSince(context, entry->taken_ms)))
+      co_return std::nullopt;
+    // Otherwise another document has taken the value meanwhile.
+    if (!entry || *lookup == before) co_return Counts(v1::RetryRecord());
+    write.AimAt(entry->shard_key);
+    Counts counts = co_await ChangeOne(context, write);
+    if (!IsMiss(counts) || context.in_transaction()) co_return std::move(counts);
+    before = *lookup;
+  }
+}
+
+bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index) {
+  return MayRepeatSince(context, index.definition.global().ready_ms());
+}
+
+}  // namespace terrane::proxy

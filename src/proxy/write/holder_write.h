@@ -1,0 +1,20 @@
+// Sends a statement to the document that the entry of a value names. This header includes gRPC.
+//
+// A repeated write takes the same way, and finds its retry record: the entry stays when its document gives up the value.
+#pragma once
+
+#include "proxy/write/shard_write.h"
+
+namespace terrane::proxy {
+
+// Does not insert. nullopt: the entry does not help, or an earlier attempt may have met another document.
+Task<std::optional<Counts>> ChangeHolder(const WriteContext& context, Write write, const NamedValue& value);
+
+inline bool IsMiss(const Counts& counts) {
+  return counts.ok() && counts->matched() + counts->deleted() + counts->inserted() == 0;
+}
+
+// Whether an earlier attempt may have removed the value from its document before that had an entry.
+bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index);
+
+}  // namespace terrane::proxy
