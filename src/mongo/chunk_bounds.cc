@@ -15,11 +15,14 @@ constexpr uint64_t kSignBit = uint64_t{1} << 63;
 
 std::string ShowBound(const document::ShardKeyPattern& pattern, std::optional<std::string_view> encoded) {
   Builder bound;
-  bool hashed = pattern.hashed();
-  for (const std::string& path : pattern.paths()) {
+  for (size_t i = 0; i < pattern.paths().size(); ++i) {
+    const std::string& path = pattern.paths()[i];
     if (!encoded || encoded->empty()) {
       bound.Append(path, encoded ? Value::MinKey() : Value::MaxKey());
-    } else if (std::exchange(hashed, false)) {
+    } else if (i == pattern.hashed_field() && encoded->starts_with(document::kAfterAllHashes)) {
+      encoded->remove_prefix(document::kAfterAllHashes.size());
+      bound.Append(path, Value::MaxKey());
+    } else if (i == pattern.hashed_field()) {
       std::string hash(encoded->substr(0, document::kHashBytes));
       encoded->remove_prefix(hash.size());
       hash.resize(document::kHashBytes);
@@ -44,8 +47,9 @@ absl::StatusOr<std::string> ReadBound(const document::ShardKeyPattern& pattern, 
   }
   while (!fields.empty() && fields.back().value.type() == Type::kMinKey) fields.pop_back();
   Builder own;
-  for (const Field& field : fields) {
-    if (&field == &fields.front() && pattern.hashed() && field.value.type() == Type::kInt64) {
+  for (size_t i = 0; i < fields.size(); ++i) {
+    const Field& field = fields[i];
+    if (i == pattern.hashed_field() && field.value.type() == Type::kInt64) {
       own.Append(field.name,
                  Object("$hash", absl::StrFormat("%016x", static_cast<uint64_t>(field.value.AsInt64()) ^ kSignBit)));
     } else {

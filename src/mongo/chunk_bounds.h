@@ -14,7 +14,8 @@ namespace terrane::mongo {
 // `encoded`: nullopt for the end of all keys.
 std::string ShowBound(const document::ShardKeyPattern& pattern, std::optional<std::string_view> encoded);
 
-// Returns the encoded key. In a hashed field, a long is the hash itself; any other value is hashed.
+// Returns the encoded key. In a hashed field, a long is the hash itself, MinKey and MaxKey are the ends, and any other
+// value is hashed.
 absl::StatusOr<std::string> ReadBound(const document::ShardKeyPattern& pattern, std::string_view bound);
 
 }  // namespace terrane::mongo

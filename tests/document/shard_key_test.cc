@@ -67,11 +67,35 @@ TEST(ShardKeyTest, ParsesSpecs) {
   EXPECT_FALSE(Pattern(R"({"a": 1})").hashed());
 }
 
+TEST(ShardKeyTest, HashesALaterField) {
+  const ShardKeyPattern pattern = Pattern(R"({"a": 1, "b": "hashed", "c": 1})");
+  EXPECT_FALSE(pattern.hashed());
+  EXPECT_EQ(pattern.hashed_field(), size_t{1});
+  EXPECT_TRUE(pattern.InitialSplitPoints(4).empty());
+  const std::string one = EncodeKey(Value::Int32(1));
+  const std::string key = *pattern.EncodeFromDocument(Doc(R"({"a": 1, "b": 7.0, "c": 1})"));
+  EXPECT_EQ(key, one + BigEndian(HashValue(Value::Int32(7))) + one);
+  EXPECT_EQ(*pattern.EncodeBound(Doc(R"({"a": 1, "b": {"$minKey": 1}, "c": 5})")), one);
+  const std::string end = *pattern.EncodeBound(Doc(R"({"a": 1, "b": {"$maxKey": 1}})"));
+  EXPECT_GT(end, one + BigEndian(UINT64_MAX) + EncodeKey(Value::MaxKey()));
+  for (const std::string& bound : {one, key, end})
+    EXPECT_EQ(*pattern.EncodeBound(Doc(pattern.DescribeKey(bound))), bound);
+}
+
+TEST(ShardKeyTest, BeginsWithTheSameFieldsHashedAlike) {
+  const ShardKeyPattern pattern = Pattern(R"({"a": 1, "b": "hashed"})");
+  for (const char* spec : {R"({"a": 1.0})", R"({"a": 1, "b": "hashed"})"})
+    EXPECT_TRUE(pattern.BeginsWith(Pattern(spec))) << spec;
+  for (const char* spec :
+       {R"({"a": "hashed"})", R"({"b": 1})", R"({"a": 1, "b": 1})", R"({"a": 1, "b": "hashed", "c": 1})"})
+    EXPECT_FALSE(pattern.BeginsWith(Pattern(spec))) << spec;
+}
+
 TEST(ShardKeyTest, RefusesSpecs) {
   EXPECT_EQ(Refusal("{}"), "a shard key needs at least one field");
   EXPECT_EQ(Refusal(R"({"a": -1})"), R"(shard key field 'a' must be 1 or "hashed")");
   EXPECT_EQ(Refusal(R"({"a": "hash"})"), R"(shard key field 'a' must be 1 or "hashed")");
-  EXPECT_EQ(Refusal(R"({"a": 1, "b": "hashed"})"), "shard key field 'b': only the first field can be hashed");
+  EXPECT_EQ(Refusal(R"({"a": "hashed", "b": "hashed"})"), "shard key field 'b': only one field can be hashed");
   EXPECT_EQ(Refusal(R"({"a..b": 1})"), "shard key path 'a..b' has an empty component");
   EXPECT_EQ(Refusal(R"({"a.": 1})"), "shard key path 'a.' has an empty component");
   EXPECT_EQ(Refusal(R"({"": 1})"), "shard key path '' has an empty component");
@@ -304,8 +328,9 @@ TEST(ShardKeyTargetsTest, RandomFiltersNeverMissAMatch) {
                           "true"};
   const char* ops[] = {"$eq", "$gt", "$gte", "$lt", "$lte", "$ne"};
   auto any = [&](auto& list) { return list[random() % std::size(list)]; };
-  const char* specs[] = {R"({"a": 1})", R"({"a": "hashed"})", R"({"a": 1, "b": 1})", R"({"a": "hashed", "b": 1})",
-                         R"({"_id": "hashed"})"};
+  const char* specs[] = {R"({"a": 1})",          R"({"a": "hashed"})",
+                         R"({"a": 1, "b": 1})",  R"({"a": "hashed", "b": 1})",
+                         R"({"_id": "hashed"})", R"({"a": 1, "b": "hashed"})"};
   int matches = 0;
   for (int i = 0; i < 4000; ++i) {
     ShardKeyPattern pattern = Pattern(any(specs));

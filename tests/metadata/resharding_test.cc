@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "document/builder.h"
+#include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_places.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "rpc/reshard_entries.h"
@@ -102,6 +103,43 @@ TEST_F(ReshardingRecordTest, CancelsItselfWhenAShardIsRemovedWithItsChunks) {
   ASSERT_EQ(Code(command), absl::StatusCode::kOk);
   EXPECT_EQ(Named().resharding().stage(), Resharding::CANCELLING);
   EXPECT_EQ(state_.lost_chunks().size(), 1);
+}
+
+TEST_F(ReshardingRecordTest, CutsAtTheBordersOfZonesAndGivesThemToTheirShards) {
+  Resharding record;
+  v1::Zone& zone = *record.add_zones();
+  zone.set_name("eu");
+  zone.mutable_range()->set_min("c");
+  zone.mutable_range()->set_max("f");
+  EXPECT_TRUE(absl::IsInvalidArgument(CheckPlacesOfResharding(state_, record)));
+  v1::MetadataCommand tag;
+  tag.mutable_tag_shard()->set_name("s2");
+  tag.mutable_tag_shard()->add_add("eu");
+  Do(tag);
+  EXPECT_TRUE(CheckPlacesOfResharding(state_, record).ok());
+  v1::MetadataCommand::AdvanceResharding target;
+  EXPECT_TRUE(absl::IsUnavailable(LayOutChunks(state_, record.zones(), {}, {"s1"}, &target)));
+  ASSERT_TRUE(LayOutChunks(state_, record.zones(), {"b", "c", "d"}, {"s1", "s2"}, &target).ok());
+  EXPECT_THAT(target.split_points(), ::testing::ElementsAre("b", "c", "d", "f"));
+  EXPECT_THAT(target.shards(), ::testing::ElementsAre("s1", "s2", "s2", "s2", "s1"));
+  record.add_shards("s1");
+  EXPECT_TRUE(absl::IsInvalidArgument(CheckPlacesOfResharding(state_, record)));
+}
+
+TEST(ReshardLayoutTest, AddsAnIndexOnIdOnlyForAGlobalIndex) {
+  const auto key = [](const char* field) { return document::Builder().Append(field, 1).Finish(); };
+  v1::Collection source;
+  const auto adds = [&](const char* field) {
+    return IdIndexOfTarget(source, *document::ShardKeyPattern::Parse(key(field))).has_value();
+  };
+  source.add_indexes()->set_key(key("mail"));
+  EXPECT_FALSE(adds("k"));
+  source.mutable_indexes(0)->set_unique(true);
+  EXPECT_TRUE(adds("k"));
+  EXPECT_FALSE(adds("mail"));
+  EXPECT_FALSE(adds("_id"));
+  source.add_indexes()->set_name("_id_");
+  EXPECT_FALSE(adds("k"));
 }
 
 TEST_F(ReshardingRecordTest, KeepsTheOrderOfEachKeyInItsEntries) {

@@ -21,6 +21,19 @@ TEST(TranslationTest, ReplacesVariablesOnlyInExpressionsThatSeeThem) {
   EXPECT_TRUE(arguments.Finish().ok());
 }
 
+TEST(TranslationTest, KeepsTheOrderOfBoundsWithALaterHashedField) {
+  const auto pattern = *document::ShardKeyPattern::Parse(Bson("{'a': 1, 'b': 'hashed'}"));
+  std::string before;
+  for (const char* bound :
+       {"{'a': 'eu', 'b': {'$minKey': 1}}", "{'a': 'eu', 'b': -5000000000}", "{'a': 'eu', 'b': 5000000000}",
+        "{'a': 'eu', 'b': {'$maxKey': 1}}", "{'a': 'us', 'b': {'$minKey': 1}}"}) {
+    const std::string key = *ReadBound(pattern, Bson(bound));
+    EXPECT_EQ(ShowBound(pattern, key), Bson(bound)) << bound;
+    EXPECT_GT(key, before) << bound;
+    before = key;
+  }
+}
+
 TEST(TranslationTest, ReadsTheBoundsThatItShows) {
   const auto pattern = *document::ShardKeyPattern::Parse(Bson("{'a': 'hashed', 'b': 1}"));
   std::vector<std::string> keys = pattern.InitialSplitPoints(4);

@@ -76,12 +76,9 @@ TEST_F(ReshardTest, CancelsItselfAndNamesADocumentThatCannotHaveTheKey) {
   ExpectNothingLeft();
 }
 
-TEST_F(ReshardTest, KeepsIndexesAndRefusesAKeyThatAUniqueOneLacks) {
+TEST_F(ReshardTest, KeepsIndexes) {
   Begin(2);
   Fill(300);
-  Run({"index", "create", kItems, R"({"n": 1, "_id": 1})", "--unique", "--name", "without_group"});
-  EXPECT_THAT(Refusal({"collection", "reshard", kItems, "--shard-key", kByGroup}), HasSubstr("without_group"));
-  Run({"index", "drop", kItems, "without_group"});
   const std::vector<std::string> unique = {
       "index", "create", kItems, R"({"g": 1, "mail": 1})", "--unique", "--filter", R"({"mail": {"$exists": true}})"};
   Run(unique);

@@ -59,10 +59,11 @@ RandomSearches::RandomSearches(uint64_t seed)
     partial_filters_.push_back(random_.OneIn(6) ? Only(Path(), partial) : "");
     indexes.push_back(IndexOf(document::SortOrder(key).ToString(), random_.OneIn(5), partial_filters_.back()));
   }
-  schema_ = SchemaOf(OneOf({R"({"_id": 1})", R"({"_id": "hashed"})", R"({"k": 1})", R"({"k": "hashed"})",
-                            R"({"k": 1, "m.n": 1})", R"({"k": "hashed", "m.n": 1})", R"({"k": 1, "_id": 1})",
-                            R"({"k": "hashed", "_id": 1})", R"({"_id": 1, "k": 1})"}),
-                     std::move(indexes));
+  schema_ = SchemaOf(
+      OneOf({R"({"_id": 1})", R"({"_id": "hashed"})", R"({"k": 1})", R"({"k": "hashed"})", R"({"k": 1, "m.n": 1})",
+             R"({"k": "hashed", "m.n": 1})", R"({"k": 1, "_id": 1})", R"({"k": "hashed", "_id": 1})",
+             R"({"_id": 1, "k": 1})", R"({"k": 1, "m.n": "hashed"})", R"({"k": 1, "_id": "hashed", "m.n": 1})"}),
+      std::move(indexes));
   Parts& key = keys_.emplace_back();
   for (const std::string& path : schema_.shard_key.paths()) key.push_back({path});
   if (!schema_.shard_key.DependsOn("_id")) key.push_back({"_id"});

@@ -31,9 +31,10 @@ std::vector<ShardKeyPattern> UsualCandidates(const v1::Collection& collection, c
   constexpr size_t kMostFields = 3;
   std::vector<ShardKeyPattern> keys = {collection.unsharded() ? ShardKeyPattern()
                                                               : PatternOf(collection).value_or(ShardKeyPattern())};
+  if (collection.spread()) keys.emplace_back();
   for (const std::string& field : workload::MostComparedFields(queries, kMostFields)) {
     const auto key = ShardKeyPattern::Parse(document::Builder().Append(field, "hashed").Finish());
-    if (key.ok() && key->spec() != keys.front().spec()) keys.push_back(*key);
+    if (key.ok() && std::ranges::count(keys, key->spec(), &ShardKeyPattern::spec) == 0) keys.push_back(*key);
   }
   return keys;
 }
@@ -91,7 +92,8 @@ void ShowJudgement(Cli& cli, const workload::KeyJudgement& judged) {
     cli.Line(StrCat("  refused   ", Percent(judged.refused),
                     " of the documents have a value that no key can hold, such as an array"));
   for (const std::string& index : judged.unique_indexes)
-    cli.Line(StrCat("  refused   the unique index ", ForTerminal(index), " lacks the key"));
+    cli.Line(StrCat("  global    the unique index ", ForTerminal(index),
+                    " lacks the key, so a new value is written to two shards"));
   if (judged.calls == 0) return;
   cli.Line(StrCat("  queries   ", Percent(judged.one_shard), " reach one shard, ", Percent(judged.few_shards),
                   " a few, ", Percent(std::max(0.0, 1 - judged.one_shard - judged.few_shards - 1e-9)), " all"));
@@ -133,7 +135,8 @@ absl::StatusOr<int> Advise(Cli& cli, const AdviseOptions& options) {
                       Plural(judged.calls, "call"), " of queries"));
     const bool is_present =
         !collection.unsharded() && key.spec() == PatternOf(collection).value_or(ShardKeyPattern()).spec();
-    cli.Line(StrCat("\n", ForTerminal(document::ToRelaxedJson(key.spec())), is_present ? " (the present key)" : ""));
+    const char* const remark = collection.spread() ? " (it is spread by this key)" : " (the present key)";
+    cli.Line(StrCat("\n", ForTerminal(document::ToRelaxedJson(key.spec())), is_present ? remark : ""));
     ShowJudgement(cli, judged);
   }
   if (cli.json)

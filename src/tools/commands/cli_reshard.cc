@@ -1,4 +1,4 @@
-// terrane collection reshard
+// terrane collection reshard, and unshard
 #include <thread>
 
 #include "common/progress.h"
@@ -21,6 +21,10 @@ struct ReshardOptions {
   std::vector<std::string> split_at;
   std::optional<std::chrono::milliseconds> max_pause;
   std::optional<std::chrono::milliseconds> keep_old;
+  std::string to;
+  bool unshard = false;
+  bool refine = false;
+  bool redistribute = false;
   bool background = false;
   bool allow_missing_key = false;
   bool stop = false;
@@ -32,6 +36,10 @@ struct ReshardOptions {
 std::string ShardKeyText(const std::string& bson) {
   const absl::StatusOr<document::ShardKeyPattern> pattern = document::ShardKeyPattern::Parse(bson);
   return pattern.ok() ? pattern->ToString() : "?";
+}
+
+std::string ReshardGoalText(const v1::Resharding& record) {
+  return record.kind() == v1::UNSHARD ? "one shard" : ShardKeyText(record.new_key());
 }
 
 std::string ReshardStageText(const v1::Resharding& record) {
@@ -57,7 +65,7 @@ std::string ReshardStageText(const v1::Resharding& record) {
 
 std::string ReshardProgressText(const std::string& name, const v1::ReshardingStatus& status) {
   const v1::Resharding& record = status.resharding();
-  return StrCat(name, " to ", ShardKeyText(record.new_key()), ": ", record.stopped() ? "stopped while " : "",
+  return StrCat(name, " to ", ReshardGoalText(record), ": ", record.stopped() ? "stopped while " : "",
                 record.stage() == v1::Resharding::SWITCHED ? "switched" : ReshardStageText(record),
                 status.waiting().empty() ? "" : "; waits: " + status.waiting());
 }
@@ -77,8 +85,9 @@ void PrintResharding(Cli& cli, const std::string& name, const v1::ReshardingStat
     return;
   }
   if (record.stage() == v1::Resharding::CANCELLED)
-    return cli.Line(StrCat(name, " was not resharded to ", ShardKeyText(record.new_key()), ": ", record.reason()));
-  cli.Line(StrCat(name, " has the shard key ", ShardKeyText(record.new_key())));
+    return cli.Line(StrCat(name, " was not resharded to ", ReshardGoalText(record), ": ", record.reason()));
+  cli.Line(record.kind() == v1::UNSHARD ? StrCat(name, " is unsharded")
+                                        : StrCat(name, " has the shard key ", ShardKeyText(record.new_key())));
   cli.Line(StrCat("  ", Plural(record.proof().count(), "document"), ", ", FormatBytes(record.proof().bytes()),
                   "; digests equal at the switch; requests held about ", FormatMillis(record.pause_ms())));
   if (record.stage() == v1::Resharding::KEEPING_OLD) {
@@ -117,7 +126,13 @@ absl::StatusOr<v1::ReshardRequest> ReshardRequestOf(const ReshardOptions& option
   v1::ReshardRequest request;
   request.set_name(options.name);
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ParseShardKey(options.shard_key));
-  request.set_shard_key(pattern.spec());
+  if (!options.unshard) request.set_shard_key(pattern.spec());
+  if (options.refine && (options.redistribute || options.chunks > 0 || !options.split_at.empty()))
+    return InvalidArgument("--refine keeps the chunks, so it excludes --redistribute, --chunks and --split-at");
+  if (options.unshard) request.set_kind(v1::UNSHARD);
+  if (options.refine) request.set_kind(v1::REFINE);
+  if (options.redistribute) request.set_kind(v1::REDISTRIBUTE);
+  if (!options.to.empty()) request.add_shards(options.to);
   request.set_chunks(options.chunks);
   request.set_allow_missing_key(options.allow_missing_key);
   for (const std::string& point : options.split_at) {
@@ -133,11 +148,13 @@ absl::StatusOr<v1::ReshardRequest> ReshardRequestOf(const ReshardOptions& option
 }
 
 absl::StatusOr<int> Reshard(Cli& cli, const ReshardOptions& options) {
-  const bool begins = !options.shard_key.empty();
+  const bool begins = options.unshard || !options.shard_key.empty();
   const int wishes = begins + options.stop + options.resume + options.cancel + options.finish;
   if (wishes > 1) return InvalidArgument("give only one of --shard-key, --stop, --resume, --cancel and --finish");
   if (!begins && (options.chunks > 0 || !options.split_at.empty() || options.max_pause || options.keep_old))
     return InvalidArgument("--chunks, --split-at, --max-pause and --keep-old need --shard-key");
+  if (!begins && (options.refine || options.redistribute))
+    return InvalidArgument("--refine and --redistribute need --shard-key");
   v1::ReshardRequest start;
   if (begins) {
     TERRANE_ASSIGN_OR_RETURN(start, ReshardRequestOf(options));
@@ -157,13 +174,30 @@ absl::StatusOr<int> Reshard(Cli& cli, const ReshardOptions& options) {
                                          : client->Administer(show, &status, cli.Call());
   if (!sent.ok()) return Explain(*client, sent, options.name);
   if (begins && !status.has_resharding() && !cli.json) {
-    cli.Line(StrCat(options.name, " has this shard key already"));
+    cli.Line(StrCat(options.name, options.unshard ? " is unsharded already" : " has this shard key already"));
     return kExitOk;
   }
   if ((begins || options.resume || options.cancel) && !options.background && status.has_resharding())
     return WatchResharding(cli, *client, options, std::move(status));
   PrintResharding(cli, options.name, status);
   return kExitOk;
+}
+
+void AddReshardTimes(Command& command, ReshardOptions* options) {
+  command.Add("--max-pause", &options->max_pause, "How long requests may wait during the switch (default 2s)");
+  command.Add("--keep-old", &options->keep_old, "How long open cursors can read the old documents (default 20m)");
+  command.Add("--background", &options->background, "Do not wait for the end");
+}
+
+void AddUnshardCommand(Command& collection, Cli& cli) {
+  auto options = std::make_shared<ReshardOptions>();
+  options->unshard = true;
+  Command& command = AddCommand(collection, cli, "unshard", "Bring a collection back to one shard while it is in use",
+                                options, Reshard);
+  command.Example("terrane collection unshard shop.orders --to s2");
+  command.Add("collection", &options->name, kCollectionHelp).Required();
+  command.Add("--to", &options->to, "Pin it to this shard (default: it joins its database)").Type("SHARD");
+  AddReshardTimes(command, options.get());
 }
 
 }  // namespace
@@ -180,14 +214,15 @@ void AddReshardCommand(Command& collection, Cli& cli) {
       .Type("JSON");
   command.Add("--chunks", &options->chunks, 1, "How many chunks to begin with (default 4 for each shard)");
   command.Add("--split-at", &options->split_at, "Begin a chunk at this shard key; may be repeated").Type("KEY");
-  command.Add("--max-pause", &options->max_pause, "How long requests may wait during the switch (default 2s)");
-  command.Add("--keep-old", &options->keep_old, "How long open cursors can read the old documents (default 20m)");
+  command.Add("--refine", &options->refine, "The new key only adds fields. Chunks, pins and zones stay");
+  command.Add("--redistribute", &options->redistribute, "Cut new chunks even if the key stays");
   command.Add("--allow-missing-key", &options->allow_missing_key, "A missing field of the new key counts as null");
-  command.Add("--background", &options->background, "Do not wait for the end");
+  AddReshardTimes(command, options.get());
   command.Add("--stop", &options->stop, "Stop the work until --resume");
   command.Add("--resume", &options->resume, "Continue after --stop");
   command.Add("--cancel", &options->cancel, "Keep the old key, and remove the copy");
   command.Add("--finish", &options->finish, "After the switch: remove the old documents now");
+  AddUnshardCommand(collection, cli);
 }
 
 }  // namespace terrane::tools

@@ -62,7 +62,13 @@ absl::StatusOr<int> ListZones(Cli& cli, const ZoneOptions&) {
 }
 
 absl::StatusOr<std::string> ReadBorder(const document::ShardKeyPattern& pattern, const std::string& text) {
-  if (!pattern.hashed()) return document::ReadKeyText(pattern, text);
+  if (!pattern.hashed()) {
+    TERRANE_ASSIGN_OR_RETURN(std::string border, document::ReadKeyText(pattern, text));
+    const auto names_hash = [](const std::string& json) { return json.find("$hash") != std::string::npos; };
+    if (!pattern.hashed_field() || names_hash(text) || !names_hash(pattern.DescribeKey(border))) return border;
+    return InvalidArgument("the values of the hashed field of ", pattern.ToString(), " lie in no order. ",
+                           R"(Leave it out, or give {"$maxKey": 1} or a hash, such as {"$hash": "8000000000000000"})");
+  }
   if (text != "-inf" && !text.starts_with("hash:")) {
     return InvalidArgument("the shard key ", pattern.ToString(), " is hashed, so its values lie in no order. ",
                            "Give a hash, such as hash:8 for the middle");
