@@ -86,6 +86,8 @@ void AddDiagnoseCommand(Command& root, Cli& cli);
 void AddSettingsCommands(Command& root, Cli& cli);
 void AddCollectionCommands(Command& root, Cli& cli);
 void AddReshardCommand(Command& collection, Cli& cli);
+void AddSpreadCommand(Command& collection, Cli& cli);
+void AddBalancerSetCommand(Command& group, Cli& cli);
 void AddAdviseCommand(Command& collection, Cli& cli);
 void AddCompactCommand(Command& collection, Cli& cli);
 void AddIndexCommands(Command& root, Cli& cli);
@@ -157,7 +159,10 @@ absl::StatusOr<std::string> ParseQuery(std::string_view json);
 absl::Status Explain(client::Client& client, const absl::Status& status, std::string_view collection,
                      std::string_view shard = "");
 
-// kNotFound, with advice, if there is no such collection.
+// "spreading off", and so on. None for the defaults.
+std::vector<std::string> BalancingWords(const terrane::v1::BalancingOptions& options);
+
+// kNotFound, with advice, if there is no such collection. Of the entries of a global index, it knows only the chunks.
 absl::StatusOr<terrane::v1::CollectionInfo> FindCollection(Cli& cli, client::Client& client, std::string_view name);
 absl::StatusOr<document::ShardKeyPattern> PatternOf(const terrane::v1::Collection& collection);
 
@@ -171,8 +176,8 @@ struct NamedChunk {
   document::ShardKeyPattern pattern;
   std::string key;  // encoded
 };
-// The key may be missing for a collection with one chunk.
-absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name);
+// The key may be missing for a collection with one chunk. With `or_last`, also for a spread one.
+absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name, bool or_last = false);
 
 inline constexpr char kShardKeyHelp[] =
     "Fields that decide which shard holds a document: \"hashed\" spreads documents evenly, 1 keeps them in order "

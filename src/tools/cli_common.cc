@@ -51,6 +51,19 @@ absl::Status Explain(client::Client& client, const absl::Status& status, std::st
 }
 
 absl::StatusOr<v1::CollectionInfo> FindCollection(Cli& cli, client::Client& client, std::string_view name) {
+  if (name.starts_with("unique-") && name.find('.') == std::string_view::npos) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse chunks, client.ListChunks(name, cli.Call()));
+    v1::CollectionInfo entries;
+    entries.mutable_collection()->set_name(std::string(name));
+    entries.mutable_collection()->set_state(v1::Collection::READY);
+    entries.set_chunks(chunks.chunks_size());
+    for (const v1::ChunkInfo& chunk : chunks.chunks()) {
+      entries.mutable_collection()->set_id(chunk.chunk().collection_id());
+      entries.set_documents(entries.documents() + chunk.digest().documents().count());
+      entries.set_bytes(entries.bytes() + chunk.digest().documents().bytes());
+    }
+    return entries;
+  }
   v1::ListCollectionsRequest request;
   v1::ListCollectionsResponse list;
   request.set_database(workload::Excerpt(name.substr(0, name.find('.'))));
@@ -78,9 +91,10 @@ void ChunkName::AddTo(Command& command) {
   command.Add("--key", &key, "Any shard key in the chunk").Type("KEY");
 }
 
-absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name) {
+absl::StatusOr<NamedChunk> ResolveChunk(Cli& cli, client::Client& client, const ChunkName& name, bool or_last) {
   TERRANE_ASSIGN_OR_RETURN(const v1::CollectionInfo info, FindCollection(cli, client, name.collection));
   TERRANE_ASSIGN_OR_RETURN(document::ShardKeyPattern pattern, PatternOf(info.collection()));
+  if (name.key.empty() && or_last && info.collection().spread()) return NamedChunk{std::move(pattern), "\xff"};
   if (name.key.empty() && info.chunks() > 1) {
     return InvalidArgument("--key is missing: any shard key in the chunk. terrane chunk list ", name.collection,
                            " shows the keys where chunks begin");

@@ -5,12 +5,14 @@
 
 #include "absl/strings/str_join.h"
 #include "common/plural.h"
+#include "tools/query_text.h"
 #include "tools/table.h"
 
 namespace terrane::tools {
 
 std::string PlanSummary(const v1::PlacementPlan& plan) {
   std::vector<std::string> parts;
+  if (plan.spreads() > 0) parts.push_back(Plural(plan.spreads(), "collection") + " to spread");
   if (plan.moves() > 0) parts.push_back(StrCat(Plural(plan.moves(), "move"), " of ", FormatBytes(plan.move_bytes())));
   if (plan.splits() > 0) parts.push_back(Plural(plan.splits(), "split") + ", after which more may move");
   if (plan.merges() > 0) parts.push_back(Plural(plan.merges(), "merge"));
@@ -45,8 +47,12 @@ std::vector<std::string> BalanceLines(const v1::PlacementPlan& plan) {
 
 std::vector<std::string> StepLines(const v1::PlacementPlan& plan, int most) {
   std::vector<std::string> lines;
-  for (int i = 0; i < std::min(most, plan.steps_size()); ++i) lines.push_back("  " + plan.steps(i).text());
-  const int64_t more = plan.moves() + plan.splits() + plan.merges() - static_cast<int64_t>(lines.size());
+  const int shown = std::min(most, plan.steps_size());
+  for (int i = 0; i < shown; ++i) {
+    lines.push_back("  " + plan.steps(i).text());
+    for (const std::string& cost : plan.steps(i).costs()) lines.push_back("    " + ForTerminal(cost));
+  }
+  const int64_t more = plan.moves() + plan.splits() + plan.merges() + plan.spreads() - shown;
   if (more > 0) lines.push_back(StrCat("  and ", Count(more), " more"));
   return lines;
 }

@@ -75,6 +75,18 @@ std::vector<Situation> Situations() {
          c.Add(1, 3);
          c.Add(1, 4).copy = 1;
        }},
+      {"a large database", 3,
+       [](SmallCluster& c) {
+         c.policy.spreads = true;
+         c.AddUnsharded("app.users", 1, 600);
+       }},
+      {"spread, with ascending ids", 2,
+       [](SmallCluster& c) {
+         Collection& users = c.AddCollection("app.users");
+         users.spread = users.ascending = true;
+         c.Add(1, 300);
+         c.Add(2, 300);
+       }},
       {"a database on two shards", 2,
        [](SmallCluster& c) {
          c.AddUnsharded("blog.tags", 1, 2);

@@ -18,17 +18,6 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
-// "0 to s2", "1 split", "2 merge"
-std::vector<std::string> StepsOf(const SmallCluster& cluster, Scope scope = Scope::kEverything) {
-  std::vector<std::string> steps;
-  for (const Step& step : cluster.MakePlan(scope).steps) {
-    steps.push_back(StrCat(step.chunk, step.kind == Step::Kind::kMove    ? StrCat(" to s", step.target + 1)
-                                       : step.kind == Step::Kind::kSplit ? " split"
-                                                                         : " merge"));
-  }
-  return steps;
-}
-
 TEST(PlannerTest, LeavesSmallDifferencesAlone) {
   SmallCluster cluster(2);
   cluster.AddMany(4, 1, 15, 200);

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "balancer/planner.h"
 #include "common/strings.h"
@@ -45,5 +46,17 @@ struct SmallCluster {
   Snapshot snapshot;
   Policy policy;
 };
+
+// "0 to s2", "1 split", "2 merge", "3 spread"
+inline std::vector<std::string> StepsOf(const SmallCluster& cluster, Scope scope = Scope::kEverything) {
+  std::vector<std::string> steps;
+  for (const Step& step : cluster.MakePlan(scope).steps) {
+    steps.push_back(StrCat(step.chunk, step.kind == Step::Kind::kMove    ? StrCat(" to s", step.target + 1)
+                                       : step.kind == Step::Kind::kSplit ? " split"
+                                       : step.kind == Step::Kind::kMerge ? " merge"
+                                                                         : " spread"));
+  }
+  return steps;
+}
 
 }  // namespace terrane::balancer

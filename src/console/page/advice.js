@@ -38,9 +38,9 @@ export function showPlan(plan, history) {
     : [element('h3', {}, title), element('ul', {}, lines.slice(0, SHOWN_LINES).map((line) => element('li', {}, stored(line))))]);
   show(byId('plan'),
     element('p', {}, stored(`The balancer is ${plan.balancer}. Planned: ${plural(plan.moves, 'move')} with ${bytes(plan.moveBytes)}, ` +
-      `${plural(plan.splits, 'split')}, ${plural(plan.merges, 'merge')}.`)),
+      `${plural(plan.splits, 'split')}, ${plural(plan.merges, 'merge')}, ${plural(plan.spreads, 'collection')} to spread.`)),
     table(['Shard', 'Zones', 'Chunks', 'Size', 'After the plan', 'Requests/s', ''], shards, 'There is no shard.'),
-    list('Warnings', plan.warnings), list('Next', plan.steps.map((step) => step.text)),
+    list('Warnings', plan.warnings), list('Next', plan.steps.map((step) => [`${step.text}.`, ...step.costs].join(' '))),
     list('Done', history.entries.toSorted((a, b) => b.event.wallMs - a.event.wallMs)
       .map(({event, outcome}) => `${moment(event.wallMs)} ${event.text}${outcome ? ` (${outcome})` : ''}`)));
 }

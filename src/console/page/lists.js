@@ -37,7 +37,8 @@ export function showMoves(moves, mayAbort) {
 }
 
 function indexLine(index) {
-  const traits = [index.unique && 'unique', index.sparse && 'sparse', index.hidden && 'hidden', index.filter && 'partial',
+  const traits = [index.unique && 'unique', index.global && 'global',
+    index.sparse && 'sparse', index.hidden && 'hidden', index.filter && 'partial',
     index.expireAfterSeconds && `expires after ${index.expireAfterSeconds} s`,
     index.state !== 'READY' && `${index.state.toLowerCase()} ${index.problem}`];
   return element('div', {}, stored(index.name), ' ', element('code', {}, stored(textOf(index.key))), ' ',
@@ -66,7 +67,8 @@ export function showCollections({collections, total}) {
   byId('next').disabled = skip + PAGE >= Number(total);
   const rows = collections.map(({collection, ...size}) => [
     [coloured(element('span', {class: 'swatch'}), collection.id), stored(collection.name)],
-    collection.options?.viewOn !== undefined ? 'view' : collection.unsharded ? 'not sharded' : element('code', {}, stored(textOf(collection.shardKey))),
+    collection.options?.viewOn !== undefined ? 'view' : collection.unsharded ? 'not sharded'
+      : collection.spread ? 'spread' : element('code', {}, stored(textOf(collection.shardKey))),
     count(size.chunks), count(size.documents), bytes(size.bytes),
     collection.indexes.length === 0 ? 'none' : collection.indexes.map(indexLine)]);
   show(byId('collection-list'), table(['Name', 'Shard key', 'Chunks', 'Documents', 'Size', 'Indexes'], rows,

@@ -4,6 +4,7 @@
 #include "tools/cli_command.h"
 #include "tools/json.h"
 #include "tools/plan_text.h"
+#include "tools/query_text.h"
 
 namespace terrane::tools {
 namespace {
@@ -11,6 +12,7 @@ namespace {
 struct PlanOptions {
   bool with_steps = false;
   int added_shards = 0;
+  std::string collection;
 };
 struct SwitchOptions {
   bool on = false;
@@ -25,6 +27,7 @@ absl::StatusOr<int> ShowPlan(Cli& cli, const PlanOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::GetPlanRequest request;
   request.set_added_shards(options.added_shards);
+  request.set_collection(options.collection);
   v1::PlacementPlan plan;
   TERRANE_RETURN_IF_ERROR(client->Administer(request, &plan, cli.Call()));
   if (cli.json) {
@@ -54,7 +57,7 @@ absl::StatusOr<int> SwitchBalancer(Cli& cli, const SwitchOptions& options) {
 
 absl::StatusOr<int> ExplainChunk(Cli& cli, const ChunkName& name) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  TERRANE_ASSIGN_OR_RETURN(const NamedChunk named, ResolveChunk(cli, *client, name));
+  TERRANE_ASSIGN_OR_RETURN(const NamedChunk named, ResolveChunk(cli, *client, name, /*or_last=*/true));
   v1::ExplainChunkRequest request;
   request.set_collection(name.collection);
   request.set_key(named.key);
@@ -65,7 +68,7 @@ absl::StatusOr<int> ExplainChunk(Cli& cli, const ChunkName& name) {
     return kExitOk;
   }
   cli.Line(StrCat(name.collection, " ", DescribeRange(response.chunk().range(), named.pattern)));
-  for (const std::string& sentence : response.sentences()) cli.Line("  " + sentence);
+  for (const std::string& sentence : response.sentences()) cli.Line("  " + ForTerminal(sentence));
   return kExitOk;
 }
 
@@ -82,7 +85,7 @@ absl::StatusOr<int> ShowHistory(Cli& cli, const HistoryOptions& options) {
     const v1::PlacementEvent& event = entry.event();
     const std::string outcome = entry.outcome().empty() ? "" : ": " + entry.outcome();
     cli.Line(StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(event.wall_ms()), absl::UTCTimeZone()),
-                    "  ", event.text(),
+                    "  ", ForTerminal(event.text()),
                     event.migration_id() == 0 ? "" : StrCat(" (move ", event.migration_id(), outcome, ")")));
   }
   if (history.entries().empty()) cli.Line("the balancer has done nothing yet");
@@ -92,7 +95,7 @@ absl::StatusOr<int> ShowHistory(Cli& cli, const HistoryOptions& options) {
 }  // namespace
 
 void AddBalancerCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("balancer", "Keeps the shards even: status, on, off, plan, explain, history");
+  Command& group = root.AddCommand("balancer", "Keeps the shards even: status, on, off, set, plan, explain, history");
   group.ListedAs(kPlacementListing).Hint("Its limits are settings: terrane settings list");
   AddCommand(group, cli, "status", "Show whether it is on, and the size and load of each shard",
              std::make_shared<PlanOptions>(), ShowPlan)
@@ -105,9 +108,12 @@ void AddBalancerCommands(Command& root, Cli& cli) {
   AddCommand(group, cli, "off", "Begin no further moves, splits and merges", std::make_shared<SwitchOptions>(),
              SwitchBalancer)
       .Example("terrane balancer off");
+  AddBalancerSetCommand(group, cli);
   const auto plan = std::make_shared<PlanOptions>(PlanOptions{.with_steps = true});
-  AddCommand(group, cli, "plan", "Show what it would do now, and why; changes nothing", plan, ShowPlan)
-      .Alias("dry-run")
+  Command& planning =
+      AddCommand(group, cli, "plan", "Show what it would do now, and why; changes nothing", plan, ShowPlan);
+  planning.Add("collection", &plan->collection, "List only the steps of this collection");
+  planning.Alias("dry-run")
       .Example("terrane balancer plan --add-shards 2")
       .Add("--add-shards", &plan->added_shards, 0, "As if there were so many more shards");
   const auto chunk = std::make_shared<ChunkName>();

@@ -157,6 +157,10 @@ std::string Bytes(const v1::CollectionInfo& info) {
   return info.unknown_chunks() == info.chunks() && info.chunks() > 0 ? "" : AtLeast(info) + FormatBytes(info.bytes());
 }
 
+std::string ShardingWords(const v1::Collection& collection, const std::string& key) {
+  return collection.unsharded() ? "not sharded" : collection.spread() ? "spread" : key;
+}
+
 // "s2 does not answer"
 std::string Silence(const v1::CollectionInfo& info) {
   if (info.silent_shards().empty()) return "";
@@ -187,9 +191,9 @@ absl::StatusOr<int> ListCollections(Cli& cli, const CollectionOptions&) {
       notes.push_back("is being resharded");
     if (info.collection().write_gate().closed()) notes.push_back("is closed to writes");
     if (info.unknown_chunks() > 0) notes.push_back(Silence(info));
-    const bool unsharded = info.collection().unsharded();
+    for (std::string& word : BalancingWords(info.collection().balancing())) notes.push_back(std::move(word));
     rows.push_back({info.collection().name(), Documents(info), Bytes(info), Plural(info.chunks(), "chunk"),
-                    unsharded ? "not sharded" : pattern.ToString(), absl::StrJoin(notes, "; ")});
+                    ShardingWords(info.collection(), pattern.ToString()), absl::StrJoin(notes, "; ")});
   }
   for (const std::string& line : Table({{}, {.right = true}, {.right = true}, {.right = true}, {}, {}}, rows)) {
     cli.Line(line);
@@ -238,7 +242,7 @@ absl::StatusOr<int> ShowCollection(Cli& cli, const CollectionOptions& options) {
   const std::string bytes = Bytes(info);
   cli.Line(StrCat(options.name, ": ", Documents(info), bytes.empty() ? "" : ", ", bytes, average, ", ",
                   Plural(info.chunks(), "chunk"), ", ",
-                  info.collection().unsharded() ? "not sharded" : "shard key " + pattern.ToString(),
+                  ShardingWords(info.collection(), "shard key " + pattern.ToString()),
                   info.unknown_chunks() > 0 ? "; " + Silence(info) : ""));
   if (document::HasKind(info.collection().options()))
     cli.Line("  " + absl::StrJoin(OptionWords(info.collection().options()), "; "));
@@ -317,6 +321,7 @@ void AddCollectionCommands(Command& root, Cli& cli) {
   sharding.Add("--chunks", &shard->chunks, 1, "How many chunks to begin with; needs an empty collection");
   sharding.Add("--split-at", &shard->split_at, "Begin a chunk at this shard key; needs an empty collection")
       .Type("KEY");
+  AddSpreadCommand(group, cli);
   AddAdviseCommand(group, cli);
   AddReshardCommand(group, cli);
   AddCompactCommand(group, cli);

@@ -55,7 +55,15 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
   if (list.migrations().empty()) cli.Line(options.active ? "no move is running" : "no moves");
   TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse collections, client->ListCollections(cli.Call()));
   std::map<uint32_t, const v1::Collection*> by_id;
-  for (const v1::CollectionInfo& info : collections.collections()) by_id[info.collection().id()] = &info.collection();
+  std::map<uint32_t, std::string> names;
+  for (const v1::CollectionInfo& info : collections.collections()) {
+    by_id[info.collection().id()] = &info.collection();
+    names[info.collection().id()] = info.collection().name();
+    for (const v1::Index& index : info.collection().indexes()) {
+      if (index.has_global())
+        names[index.global().entries()] = StrCat("index ", index.name(), " of ", info.collection().name());
+    }
+  }
   std::vector<std::vector<std::string>> rows;
   for (const v1::Migration& m : list.migrations()) {
     const auto collection = by_id.find(m.collection_id());
@@ -68,7 +76,7 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
         : m.stage() == v1::Migration::DONE
             ? PauseText("writes held", m.figures().write_pause_ms(), m.figures().pauses_are_bounds())
             : m.reason();
-    rows.push_back({StrCat("move ", m.id()), collection != by_id.end() ? collection->second->name() : kDropped,
+    rows.push_back({StrCat("move ", m.id()), names.try_emplace(m.collection_id(), kDropped).first->second,
                     DescribeRange(m.range(), pattern),
                     m.fold() != 0 ? "fold on " + m.source() : StrCat(m.source(), " -> ", m.target()), StageInList(m),
                     FormatBytes(m.figures().bytes()), m.attempt() > 1 ? StrCat("attempt ", m.attempt()) : "", pause});
