@@ -14,6 +14,7 @@
 #include "common/version.h"
 #include "document/builder.h"
 #include "document/value.h"
+#include "growth.h"
 #include "loader.h"
 #include "local_cluster/local_cluster.h"
 #include "moves.h"
@@ -61,10 +62,14 @@ class Demo {
     if (!options_.plant.empty()) TERRANE_RETURN_IF_ERROR(Plant());
     TERRANE_RETURN_IF_ERROR(CountAgain());
     TERRANE_RETURN_IF_ERROR(Check());
-    report_.wall_seconds = Milliseconds(DemoClock::now() - start) / 1000;
     report_.commit = GitCommit();
     TERRANE_ASSIGN_OR_RETURN(const int killed, cluster_->Stop());
     if (killed > 0) problems_.Error(StrCat(killed, " processes had to be killed"));
+    if (options_.plant.empty())
+      TERRANE_RETURN_IF_ERROR(RunGrowth(options_, cancelled_, &screen_, &problems_, &report_));
+    report_.wall_seconds = Milliseconds(DemoClock::now() - start) / 1000;
+    for (const std::string& example : problems_.Examples()) report_.examples.push_back(example);
+    report_.wrong += problems_.wrong_reads.load();
     report_.client_errors = problems_.errors.load();
     report_.retries = problems_.retries.load();
     return report_;
@@ -342,9 +347,8 @@ class Demo {
     report_.acknowledged_writes = recount.acknowledged_writes + package_count_;
     report_.lost = recount.lost + std::max<int64_t>(0, package_count_ - packages);
     report_.duplicated = recount.duplicated + std::max<int64_t>(0, packages - package_count_);
-    report_.wrong = recount.wrong + problems_.wrong_reads.load();
+    report_.wrong = recount.wrong;
     report_.examples = recount.examples;
-    for (const std::string& example : problems_.Examples()) report_.examples.push_back(example);
     screen_.Say(absl::StrFormat("recounted %s acknowledged writes against %s documents in %s",
                                 FormatCount(recount.acknowledged_writes), FormatCount(recount.documents),
                                 Seconds(start)));

@@ -20,7 +20,16 @@ document::Builder ToDocument(const Percentiles& percentiles, bool with_max) {
 
 }  // namespace
 
+std::string UsersByShard(const Report& report) {
+  std::string text;
+  for (const auto& [shard, users] : report.users)
+    StrAppend(&text, text.empty() ? "" : " · ", shard, " ", FormatCount(users));
+  return text;
+}
+
 std::string ToJson(const Report& report) {
+  document::Builder users;
+  for (const auto& [shard, count] : report.users) users.Append(shard, count);
   document::ArrayBuilder examples;
   for (const std::string& example : report.examples) examples.Add(example);
   const std::string document = document::Builder()
@@ -44,6 +53,8 @@ std::string ToJson(const Report& report) {
                                    .Append("attempts_ended", report.attempts_ended)
                                    .Append("retries", report.retries)
                                    .Append("check_findings", report.check_findings)
+                                   .Append("sign_ups", report.sign_ups)
+                                   .Append("users", users)
                                    .Append("wall_seconds", report.wall_seconds)
                                    .Append("commit", report.commit)
                                    .Append("examples", examples)
@@ -68,6 +79,10 @@ std::string ForPeople(const Report& report) {
       report.read_pause_ms.max, report.switch_write_ms.p50, report.switch_write_ms.p99, report.switch_write_ms.max,
       report.idle_ms.p99, report.moving_ms.p99, report.copy_mb_per_s, report.digests_compared, report.moves,
       report.attempts_ended, report.retries);
+  if (!report.users.empty()) {
+    StrAppend(&text, "an application without a shard key grew to three shards under ", FormatCount(report.sign_ups),
+              " sign-ups\n  users              ", UsersByShard(report), "\n");
+  }
   for (const std::string& example : report.examples) StrAppend(&text, "  ! ", example, "\n");
   return text;
 }

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -34,6 +35,8 @@ struct Report {
   int64_t attempts_ended = 0;    // fences that were given up
   int64_t retries = 0;           // what the clients, or the proxy for them, sent again or held
   int64_t check_findings = 0;
+  int64_t sign_ups = 0;                  // while the application grew
+  std::map<std::string, int64_t> users;  // by shard, after that
   double wall_seconds = 0;
   std::string commit;
   std::vector<std::string> examples;  // of what went wrong
@@ -42,6 +45,8 @@ struct Report {
   bool Good() const { return lost == 0 && duplicated == 0 && wrong == 0 && client_errors == 0 && check_findings == 0; }
 };
 
+// "s1 3,400 · s2 3,300"
+std::string UsersByShard(const Report& report);
 std::string ToJson(const Report& report);
 std::string ForPeople(const Report& report);
 // Writes demo-report.json.
