@@ -36,6 +36,7 @@ import folds
 import followed_patches
 import foreign_certificates
 import founding
+import global_indexes
 import health_reports
 import host_names
 import hot_documents
@@ -67,19 +68,23 @@ import replica_set
 import resources
 import rights
 import roles
+import runbooks
 import schema_moves
 import schema_races
 import schemas
 import searching_writes
 import serve
 import server_timestamps
+import shard_keys
 import split_events
+import spreading
 import streams
 import text_and_geo
 import time_series
 import transaction_locks
 import unequal_replicas
 import unique_conversion
+import unique_races
 import upgraded_writes
 import waiting_streams
 import wire_compression
@@ -92,6 +97,14 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RolesChangeAtOnceAndSurviveARestore": roles.change_at_once_and_survive_a_restore,
     "RolesAllowWhatMongodbAllows": roles.allow_what_mongodb_allows,
     "RolesComeWithADump": roles.come_with_a_dump,
+    "RunbooksMakeKeysAndIdsUnique": runbooks.make_keys_and_ids_unique,
+    "RunbooksChangeShardKeys": runbooks.change_shard_keys,
+    "RunbooksMoveAndMergeRanges": runbooks.move_and_merge_ranges,
+    "RunbooksKeepRangesInZones": runbooks.keep_ranges_in_zones,
+    "RunbooksSteerTheBalancer": runbooks.steer_the_balancer,
+    "RunbooksMoveDatabasesAndRemoveShards": runbooks.move_databases_and_remove_shards,
+    "RunbooksMeasureKeys": runbooks.measure_keys,
+    "RunbooksSeeSpreadCollectionsAsUnsharded": runbooks.see_spread_collections_as_unsharded,
     "FindsSlowQueriesAndTheirIndexes": queries.finds_slow_queries_and_their_indexes,
     "OtherLibrariesStopAReplica": unequal_replicas.other_libraries_stop_a_replica,
     "DamagedFounderRepairsItself": unequal_replicas.damaged_founder_repairs_itself,
@@ -188,6 +201,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "HiddenClusterStopsAFounder": founding.hidden_cluster_stops_a_founder,
     "TwoNodesFoundNoSecondCluster": founding.two_nodes_found_no_second_cluster,
     "GrowsToSixNodesWithoutLosingACopy": placement.grows_to_six_nodes_without_losing_a_copy,
+    "BalancerSpreadsALargeCollection": spreading.balancer_spreads_a_large_collection,
+    "SpreadsACollectionByHand": spreading.spreads_a_collection_by_hand,
     "RestoreFollowsTheTagsOfTheTarget": placement.restore_follows_the_tags_of_the_target,
     "AsksBeforeAChunkLeavesItsZone": placement.asks_before_a_chunk_leaves_its_zone,
     "TakesWritesAgainAfterDeletesOnAFullDisk": resources.takes_writes_again_after_deletes_on_a_full_disk,
@@ -207,8 +222,16 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "OddRequestsWorkAsInMongodb": odd_documents.odd_requests_work_as_in_mongodb,
     "TimeSeriesAnswerDriversAndExpire": time_series.answer_drivers_and_expire,
     "TimeSeriesHoldWhereverTheDataGoes": time_series.hold_wherever_the_data_goes,
+    "GlobalIndexesHoldWhereverTheDataGoes": global_indexes.hold_wherever_the_data_goes,
+    "GlobalIndexesNameDuplicatesAndGetRepaired": global_indexes.name_duplicates_and_get_repaired,
+    "RefusesAnIdTwiceOnAShard": global_indexes.refuse_an_id_twice_on_a_shard,
+    "SpreadKeepsItsPromises": global_indexes.spread_keeps_its_promises,
     "ConvertsIndexesLikeMongodb": unique_conversion.answers_like_mongodb,
     "ConversionLetsNoDuplicateIn": unique_conversion.lets_no_duplicate_in_through_moves_and_failovers,
+    "UniqueRacesLeaveOneOwnerInASpreadCollection": unique_races.leave_one_owner_in_a_spread_collection,
+    "UniqueRacesLeaveOneOwnerInAShardedCollection": unique_races.leave_one_owner_in_a_sharded_collection,
+    "UniqueRacesOfEqualUpsertsInsertOnce": unique_races.of_equal_upserts_insert_once,
+    "UniqueRacesEndABuildOrRefuseTheDuplicate": unique_races.end_a_build_or_refuse_the_duplicate,
     "PipelinesHoldOnlyWhatTheyNeed": pipeline_limits.hold_only_what_they_need,
     "PipelinesReadLittleOnSeveralShards": pipeline_limits.read_little_on_several_shards,
     "SortsOnceWithoutAnIndex": reads.sorts_once_without_an_index,
@@ -258,6 +281,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RepeatsFollowTheirOutcomes": keyless.repeats_follow_their_outcomes,
     "WorkersTakeEachJobOnce": keyless.workers_take_each_job_once,
     "SlowTransactionsGetThrough": keyless.slow_transactions_get_through,
+    "KeysChangeDuringAResharding": shard_keys.keys_change_during_a_resharding,
+    "RepeatedKeyChangesOutlastAResharding": shard_keys.repeated_key_changes_outlast_a_resharding,
+    "RefinesAShardKey": shard_keys.refines_a_key,
+    "UnshardsACollection": shard_keys.unshards_a_collection,
+    "HashesALaterFieldOfTheKey": shard_keys.hashes_a_later_field,
     "PosesAsAReplicaSet": replica_set.poses_as_a_replica_set,
     "SearchesInEveryRequestLikeMongodb": text_and_geo.searches_in_every_request_like_mongodb,
     "UnusualIndexesSearchLikeMongodb": text_and_geo.unusual_indexes_search_like_mongodb,
