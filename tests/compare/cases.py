@@ -8,11 +8,13 @@ COLLECTION = "c"
 COMMANDS = ("find", "count", "distinct", "aggregate", "insert", "update", "delete", "findAndModify")
 # No two documents have the same value in one of these fields, and it is never an array.
 UNIQUE_FIELDS = ("_id", "serial")
+# A field of a command that no server sees. It tells how to send the command.
+SESSION, SESSIONS = "session", ("retryable", "transaction")
 
 
 @dataclass(frozen=True)
 class Layout:
-    """The chunks between the borders lie on two shards in turn."""
+    """The chunks between the borders lie on two shards in turn. Without a key, Terrane spreads them over three, and MongoDB has none."""
     key: Document
     borders: list[Document]
 
@@ -22,6 +24,7 @@ LAYOUTS = {
     "ranged": Layout({"_id": 1}, [{"_id": border} for border in (3, 6, 10)]),
     "compound": Layout({"region": 1, "_id": 1}, [{"region": region, "_id": 6} for region in (0, 2, 3)]),
     "hashed": Layout({"region": "hashed"}, [{"region": long(border)} for border in (-2**62, 0, 2**62)]),
+    "spread": Layout({}, [{"_id": border} for border in (3, 6, 10)]),
 }
 
 
@@ -38,7 +41,15 @@ class Case:
 
     @property
     def sharded(self) -> bool:
-        return self.layout != "unsharded"
+        return bool(LAYOUTS[self.layout].key)
+
+    @property
+    def spread(self) -> bool:
+        return self.layout == "spread"
+
+    @property
+    def unique_indexes(self) -> list[Document]:
+        return [index for index in self.indexes if index.get("unique")]
 
     @property
     def writes(self) -> bool:
@@ -53,6 +64,8 @@ class Case:
             raise ValueError(f"the layout must be one of {', '.join(LAYOUTS)}")
         if not case.command or case.verb not in COMMANDS or case.command[case.verb] != COLLECTION:
             raise ValueError(f'the command must be one of {", ".join(COMMANDS)}, on the collection "{COLLECTION}"')
+        if case.command.get(SESSION) not in (None, *SESSIONS):
+            raise ValueError(f"{SESSION} must be one of {', '.join(SESSIONS)}")
         for name, parts, needed in ("documents", case.documents, "_id"), ("indexes", case.indexes, "key"):
             if not isinstance(parts, list) or not all(is_document(part) and needed in part for part in parts):
                 raise ValueError(f"{name} must be a list of objects with the field {needed}")

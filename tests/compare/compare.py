@@ -38,7 +38,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument("--commands", "--cases", type=int, metavar="N",
                         help="how many to generate (default 5000; 20000 with --work, --writes, --events)")
     parser.add_argument("--seed", type=int, default=1, help="the same seed gives the same commands (default 1)")
-    parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="shard keys to use in turn (default all)")
+    parser.add_argument("--layouts", nargs="+", choices=LAYOUTS, default=USUAL_LAYOUTS, help="layouts to use in turn (default all)")
     parser.add_argument("--replay", type=Path, metavar="FILE", help="run the cases of this file instead, one on each line")
     parser.add_argument("--save", type=Path, metavar="FILE", help="where to write unknown differences (default a temporary file)")
     ending = parser.add_mutually_exclusive_group()

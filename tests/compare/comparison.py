@@ -28,7 +28,7 @@ class Difference:
         """Groups shrunk differences that are not known."""
         if any(self.codes):
             return f"{self.aspect}: MongoDB {self.codes[0] or 'ok'}, Terrane {self.codes[1] or 'ok'}"
-        needs = ["sharded"] * self.case.sharded + ["indexed"] * bool(self.case.indexes)
+        needs = ["sharded"] * self.case.sharded + ["spread"] * self.case.spread + ["indexed"] * bool(self.case.indexes)
         return " ".join([f"{self.aspect}:", *needs, self.case.verb, *sorted(operators(self.case.command))])
 
     @property

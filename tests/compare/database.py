@@ -1,8 +1,12 @@
 """Runs cases on one server. Collections are reused, because creating one costs as much as hundreds of commands."""
+import base64
+import itertools
+import uuid
 from collections import Counter
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from cases import COLLECTION, LAYOUTS, Case, Layout
+from cases import COLLECTION, LAYOUTS, SESSION, Case, Layout
 from connection import Connection, ServerFailure
 from values import Document, Scalar, long, parse, text
 
@@ -19,9 +23,20 @@ def _without(documents: list[Document], others: list[Document]) -> list[Document
     return [parse(line) for line in (Counter(map(text, documents)) - Counter(map(text, others))).elements()]
 
 
+def _duplicate(case: Case, error: Document) -> Document:
+    """What an error tells about a duplicate. Of several indexes it may name any, and MongoDB gives a collated value as its sort key."""
+    if not case.spread or len(case.unique_indexes) != 1:
+        return {}
+    parts = ["keyPattern"] if "collation" in case.unique_indexes[0] else ["keyPattern", "keyValue"]
+    return {part: error[part] for part in parts if part in error}
+
+
 class Database:
-    def __init__(self, connection: Connection) -> None:
+    def __init__(self, connection: Connection, spread: Callable[[str, list[Document]], None] | None = None) -> None:
         self._connection = connection
+        self._spread = spread
+        self._session = {"id": Scalar({"$binary": {"base64": base64.b64encode(uuid.uuid4().bytes).decode(), "subType": "04"}})}
+        self._numbers = itertools.count(1)
         self._contents: dict[str, _Contents] = {}
 
     def answer(self, case: Case) -> Document:
@@ -29,7 +44,7 @@ class Database:
         name = case.layout + ("_indexed" if case.indexes else "")
         try:
             self._prepare(name, case)
-            answer = self._run(name, case.command)
+            answer = self._run_in_session(name, case)
             if case.writes:
                 after = self._connection.require(name, {"find": COLLECTION, "batchSize": 100_000})["cursor"]["firstBatch"]
                 answer["removed"] = [document["_id"] for document in _without(case.documents, after)]
@@ -40,20 +55,32 @@ class Database:
             raise ServerFailure(f"{failure}\nThe case was: {text(vars(case))}") from failure
         return answer
 
-    def _run(self, name: str, command: Document) -> Document:
-        reply = self._connection.ask(name, command)
+    def _run_in_session(self, name: str, case: Case) -> Document:
+        command = dict(case.command)
+        if not (kind := command.pop(SESSION, None)):
+            return self._run(name, case, command, {})
+        session: Document = {"lsid": self._session, "txnNumber": long(next(self._numbers))}
+        if kind == "retryable":
+            return self._run(name, case, command, session)
+        session["autocommit"] = False
+        answer = self._run(name, case, command | {"startTransaction": True}, session)
+        return answer | {"commit": self._connection.ask("admin", {"commitTransaction": 1, **session}).get("code", 0)}
+
+    def _run(self, name: str, case: Case, command: Document, session: Document) -> Document:
+        reply = self._connection.ask(name, command | session)
         documents: list[Document] = []
         while reply["ok"] and "cursor" in reply:
             cursor = reply["cursor"]
             documents += cursor.get("firstBatch", cursor.get("nextBatch"))
             if cursor["id"] == long(0):
                 return {"documents": documents}
-            reply = self._connection.ask(name, {"getMore": cursor["id"], "collection": COLLECTION, "batchSize": 5})
+            reply = self._connection.ask(name, {"getMore": cursor["id"], "collection": COLLECTION, "batchSize": 5, **session})
         if not reply["ok"]:
-            return {"error": reply.get("code", 0), "message": reply["errmsg"]}
+            return {"error": reply.get("code", 0), "message": reply["errmsg"], **_duplicate(case, reply)}
         answer = {part: reply[part] for part in REPLY_FIELDS if part in reply}
         if errors := reply.get("writeErrors"):
             answer.update(error=errors[0]["code"], message=errors[0]["errmsg"], failed=[one["index"] for one in errors])
+            answer.update(_duplicate(case, errors[0]))
         return answer
 
     def _prepare(self, name: str, case: Case) -> None:
@@ -68,19 +95,24 @@ class Database:
             require(name, {"dropIndexes": COLLECTION, "index": index["name"]})
         if ids := [document["_id"] for document in _without(contents.documents, case.documents)]:
             require(name, {"delete": COLLECTION, "deletes": [{"q": {"_id": {"$in": ids}}, "limit": 0}]})
+        steps: list[Document] = []
         if indexes := _without(case.indexes, contents.indexes):
-            require(name, {"createIndexes": COLLECTION, "indexes": indexes})
+            steps.append({"createIndexes": COLLECTION, "indexes": indexes})
         deleted = set(map(text, ids))
         if missing := _without(case.documents, [document for document in contents.documents if text(document["_id"]) not in deleted]):
-            require(name, {"insert": COLLECTION, "documents": missing, "ordered": False})
+            steps.append({"insert": COLLECTION, "documents": missing, "ordered": False})
+        for step in steps[::-1] if case.spread else steps:  # a global index gets its first entries from its build
+            require(name, step)
         self._contents[name] = _Contents(case.indexes, case.documents)
 
     def _create(self, name: str, layout: Layout) -> None:
         require = self._connection.require
+        namespace = f"{name}.{COLLECTION}"
         if not layout.key:
             require(name, {"create": COLLECTION})
+            if layout.borders and self._spread:
+                self._spread(namespace, layout.borders)
             return
-        namespace = f"{name}.{COLLECTION}"
         require("admin", {"balancerStop": 1})
         require("admin", {"shardCollection": namespace, "key": layout.key})
         for border in _without(layout.borders, [chunk["min"] for chunk in self._chunks(namespace)]):
@@ -94,5 +126,5 @@ class Database:
 
     def _chunks(self, namespace: str) -> list[Document]:
         require = self._connection.require
-        uuid: Scalar = require("config", {"find": "collections", "filter": {"_id": namespace}})["cursor"]["firstBatch"][0]["uuid"]
-        return list(require("config", {"find": "chunks", "filter": {"uuid": uuid}, "sort": {"min": 1}})["cursor"]["firstBatch"])
+        identity: Scalar = require("config", {"find": "collections", "filter": {"_id": namespace}})["cursor"]["firstBatch"][0]["uuid"]
+        return list(require("config", {"find": "chunks", "filter": {"uuid": identity}, "sort": {"min": 1}})["cursor"]["firstBatch"])

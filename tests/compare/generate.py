@@ -3,6 +3,7 @@ import itertools
 from collections.abc import Iterator, Sequence
 
 import generate_data as data
+import generate_unique as unique
 import generate_writes as writes
 from cases import COLLECTION, Case
 from generate_expressions import safe
@@ -12,8 +13,9 @@ from promises import PLAIN_FIELDS, promises_of
 from values import Document
 
 COMMANDS_PER_COLLECTION = 125
+COLLECTIONS_PER_BUILD = 4  # of global indexes
 # A sharded command costs MongoDB several times as much.
-USUAL_LAYOUTS = ("unsharded", "ranged", "unsharded", "unsharded", "compound", "unsharded", "unsharded", "hashed", "unsharded", "unsharded")
+USUAL_LAYOUTS = ("unsharded", "ranged", "unsharded", "unsharded", "compound", "unsharded", "unsharded", "hashed", "unsharded", "spread")
 
 
 def _find(queries: Queries) -> Document:
@@ -55,8 +57,12 @@ SHARES = {_find: 34, _count: 6, _distinct: 4, _aggregate: 36, writes.update: 13,
 def generate(seed: int, layouts: Sequence[str] = USUAL_LAYOUTS) -> Iterator[Case]:
     for number, layout in enumerate(itertools.cycle(layouts)):
         dice = data.Dice(f"{seed}/{number}")
-        indexes, documents = data.indexes(dice, layout), data.documents(dice)
+        if layout == "spread":
+            indexes = unique.indexes(data.Dice(f"{seed}/indexes/{number // COLLECTIONS_PER_BUILD}"))
+            documents, shares = unique.documents(dice, indexes), SHARES | unique.SHARES
+        else:
+            indexes, documents, shares = data.indexes(dice, layout), data.documents(dice), SHARES
         queries = Queries(dice, layout, indexes, documents)
-        for make in dice.choices(list(SHARES), list(SHARES.values()), k=COMMANDS_PER_COLLECTION):
+        for make in dice.choices(list(shares), list(shares.values()), k=COMMANDS_PER_COLLECTION):
             attempts = (Case(layout, indexes, documents, make(queries)) for _ in itertools.count())
             yield next(filter(promises_of, attempts))

@@ -13,6 +13,7 @@ TYPES = ["number", "int", "long", "double", "decimal", "string", "array", "objec
 class Queries:
     def __init__(self, dice: Dice, layout: str, indexes: list[Document], documents: list[Document]) -> None:
         self.dice = dice
+        self.indexes = indexes
         self.documents = documents
         self.shard_key = list(LAYOUTS[layout].key)
         self._keys: list[Document] = [dict.fromkeys(self.shard_key or ["_id"], 1), *(index["key"] for index in indexes)]

@@ -50,7 +50,7 @@ class Entry:
         theirs, ours = difference.codes
         if difference.aspect not in self.aspects or not {theirs, "any"} & set(self.mongodb_codes) or ours != self.terrane_code:
             return False
-        if not self.only_codes and (case.sharded and not self.sharded or case.indexes and not self.indexes):
+        if not self.only_codes and (case.spread or case.sharded and not self.sharded or case.indexes and not self.indexes):
             return False
         parts = [(self.command, case.command), (self.data, [case.documents, case.command]), (self.indexes, case.indexes),
                  (self.mongodb, difference.mongodb), (self.terrane, difference.terrane)]

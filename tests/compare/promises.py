@@ -22,7 +22,7 @@ class Promises:
     field_order: bool = True
     # Names of fields in the answer:
     unordered: set[str] = field(default_factory=lambda: {"values", "removed", "stored"})  # arrays in any order
-    by_value: set[str] = field(default_factory=lambda: {"values"})  # 1 and 1.0 are both right
+    by_value: set[str] = field(default_factory=lambda: {"values", "keyValue"})  # 1 and 1.0 are both right
     rounded: set[str] = field(default_factory=set)  # the last digits depend on the algorithm
 
 
@@ -37,6 +37,14 @@ def _is_total(sort: Document, unique: set[str]) -> bool:
 
 def _pins(query: Document, name: str) -> bool:
     return query.get(name) is not None and not operators(query[name])
+
+
+def _names_an_entry(query: Document, collation: Document | None, index: Document) -> bool:
+    """Whether the unique index lets at most one document match."""
+    within = all(query.get(name) == condition or condition == {"$exists": True} and name in index["key"]
+                 for name, condition in index.get("partialFilterExpression", {}).items())
+    pinned = all(_pins(query, name) and not isinstance(query[name], list) for name in index["key"])
+    return within and pinned and collation in (None, index.get("collation"))
 
 
 def _note_accumulators(outputs: Document, ordered: bool, unique: set[str], promises: Promises) -> None:
@@ -89,9 +97,12 @@ def _follow(pipeline: list[Document], ordered: bool, unique: set[str], promises:
 
 
 def _check_write(case: Case, statement: Document, query: Document, many: bool, unique: set[str], promises: Promises) -> None:
-    _need(many or any(_pins(query, name) for name in UNIQUE_FIELDS) or _is_total(statement.get("sort", {}), unique))
+    by_value = any(_names_an_entry(query, statement.get("collation"), index) for index in case.unique_indexes)
+    _need(many or by_value or any(_pins(query, name) for name in UNIQUE_FIELDS) or _is_total(statement.get("sort", {}), unique))
     if statement.get("upsert"):
-        _need(all(_pins(query, name) for name in ("_id", *LAYOUTS[case.layout].key)))  # or the server invents an _id
+        on_insert = dict(fields_within(statement)).get("$setOnInsert", {})
+        _need(_pins(query, "_id") or "_id" in on_insert)  # or the server invents one
+        _need(all(_pins(query, name) for name in LAYOUTS[case.layout].key))
         if sum(not name.startswith(("$", "_id")) for name, _ in fields_within(query)) > 1:
             promises.field_order = False  # MongoDB copies the fields of the filter in an order that varies
 

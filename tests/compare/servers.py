@@ -7,9 +7,10 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from dataclasses import dataclass
 from pathlib import Path
 
-from cases import Case
+from cases import SESSION, Case
 from connection import Connection, ServerFailure
 from database import Database
 from values import Document
@@ -27,8 +28,33 @@ def _scratch() -> Path:
     return Path(tempfile.gettempdir())
 
 
+@dataclass(frozen=True)
+class LocalCluster:
+    program: Path
+    directory: str
+    shards: int
+    uri: str
+
+    def spread(self, namespace: str, borders: list[Document]) -> None:
+        """The chunks go to the shards in turn."""
+        self._run("balancer", "off")
+        self._run("collection", "spread", namespace)
+        for border in borders:
+            self._run("chunk", "split", namespace, "--at", json.dumps(border))
+        home = int(json.loads(self._run("chunk", "list", namespace, "--json"))["chunks"][0]["chunk"]["shard"][1:])
+        for number, border in enumerate(borders, home):
+            if (target := number % self.shards + 1) != home:
+                self._run("chunk", "move", namespace, "--key", json.dumps(border), "--to", f"s{target}", "--wait")
+
+    def _run(self, *words: str) -> str:
+        done = subprocess.run([str(self.program), *words, "--dir", self.directory], capture_output=True, text=True, check=False)
+        if done.returncode:
+            raise ServerFailure(f"terrane {' '.join(words)}: {done.stderr}")
+        return done.stdout
+
+
 @contextlib.contextmanager
-def terrane_uri(program: Path, shards: int = 2) -> Iterator[str]:
+def local_cluster(program: Path, shards: int) -> Iterator[LocalCluster]:
     directory = tempfile.mkdtemp(prefix="terrane-compare-", dir=_scratch())
     # The script stops the cluster when its input closes.
     script = (f'"$0" cluster start --dir "$1" --shards {shards} --mongo --json; exec >/dev/null; read -r _; '
@@ -39,13 +65,19 @@ def terrane_uri(program: Path, shards: int = 2) -> Iterator[str]:
         output = keeper.stdout.read().decode()
         if "mongo_uri" not in output:
             raise ServerFailure(f"{program} did not start a cluster. {output}")
-        yield json.loads(output)["mongo_uri"]
+        yield LocalCluster(program.resolve(), directory, shards, json.loads(output)["mongo_uri"])
+
+
+@contextlib.contextmanager
+def terrane_uri(program: Path, shards: int = 2) -> Iterator[str]:
+    with local_cluster(program, shards) as cluster:
+        yield cluster.uri
 
 
 @contextlib.contextmanager
 def terrane_cluster(program: Path) -> Iterator[Database]:
-    with terrane_uri(program) as uri, contextlib.closing(Connection("Terrane", uri)) as connection:
-        yield Database(connection)
+    with local_cluster(program, shards=3) as cluster, contextlib.closing(Connection("Terrane", cluster.uri)) as connection:
+        yield Database(connection, cluster.spread)
 
 
 @contextlib.contextmanager
@@ -77,20 +109,21 @@ def mongodb_uri(shards: int = 0, replicas: int | None = None) -> Iterator[str]:
 
 
 class MongoDB(contextlib.ExitStack):
-    """A single mongod for unsharded cases and a cluster for sharded ones. Each starts with its first case."""
+    """A cluster for sharded cases, a replica set of one for sessions, and a single mongod for the rest. Each starts with its first case."""
 
     def __init__(self) -> None:
         super().__init__()
-        self._databases: dict[bool, Database] = {}
+        self._databases: dict[tuple[int, int | None], Database] = {}
 
     def answer(self, case: Case) -> Document:
-        if case.sharded not in self._databases:
-            self._databases[case.sharded] = self._start(2 if case.sharded else 0)
-        return self._databases[case.sharded].answer(case)
+        shape = (2, 1) if case.sharded else (0, 1 if SESSION in case.command else None)
+        if shape not in self._databases:
+            self._databases[shape] = self._start(*shape)
+        return self._databases[shape].answer(case)
 
-    def _start(self, shards: int) -> Database:
-        uri = self.enter_context(mongodb_uri(shards))
+    def _start(self, shards: int, replicas: int | None) -> Database:
+        uri = self.enter_context(mongodb_uri(shards, replicas))
         connection = self.enter_context(contextlib.closing(Connection("MongoDB", uri)))
         version = connection.require("admin", {"buildInfo": 1})["version"]
-        print(f"started MongoDB {version}" + (f" with {shards} shards" if shards else ""), flush=True)
+        print(f"started MongoDB {version}" + (f" with {shards} shards" if shards else " as a replica set" if replicas else ""), flush=True)
         return Database(connection)

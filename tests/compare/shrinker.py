@@ -68,8 +68,15 @@ def _simpler_command(case: Case) -> Iterator[Case]:
     return (replace(case, command=command) for command in simpler_values(case.command) if case.verb in command)
 
 
+def _filters_by_id(case: Case) -> Iterator[Case]:
+    """A unique index may only be needed to name the document."""
+    if case.unique_indexes and case.verb == "update" and len(case.documents) == 1:
+        updates = [{**statement, "q": {"_id": case.documents[0]["_id"]}} for statement in case.command["updates"]]
+        yield replace(case, indexes=[], command={**case.command, "updates": updates})
+
+
 def _simpler_documents(case: Case) -> Iterator[Case]:
-    needed = {"_id", *(["region"] if case.sharded else []), *(name for one in case.indexes if one.get("unique") for name in one["key"])}
+    needed = {"_id", *(["region"] if case.sharded else []), *(path.split(".")[0] for one in case.unique_indexes for path in one["key"])}
     mentioned = text([case.command, case.indexes])
     yield replace(case, documents=[{name: value for name, value in document.items() if name in needed or name in mentioned}
                                    for document in case.documents])
@@ -77,6 +84,13 @@ def _simpler_documents(case: Case) -> Iterator[Case]:
         for simpler in simpler_values(document):
             if all(simpler.get(name) is document.get(name) for name in needed):
                 yield replace(case, documents=[*case.documents[:index], simpler, *case.documents[index + 1:]])
+
+
+def _updates_of_the_result(difference: Difference) -> Iterator[Case]:
+    """The other statements of a bulk may only be needed to prepare a document."""
+    case, stored = difference.case, difference.mongodb.get("stored")
+    if stored and len(updates := case.command.get("updates", [])) > 1:
+        yield from (replace(case, documents=stored, command={**case.command, "updates": [one]}) for one in updates)
 
 
 def _same_cause(old: Difference, new: Difference) -> bool:
@@ -98,8 +112,9 @@ def shrink(difference: Difference, check: Check) -> Difference:
 
     while True:
         before = difference
-        for step in _plainer_collection, _fewer_documents, _simpler_command, _fewer_indexes, _simpler_documents:
+        for step in _plainer_collection, _fewer_documents, _simpler_command, _fewer_indexes, _filters_by_id, _simpler_documents:
             while smaller := first_of(step(difference.case)):
                 difference = smaller
+        difference = first_of(_updates_of_the_result(difference)) or difference
         if difference is before:
             return difference

@@ -33,6 +33,7 @@ class Survey:
         answer = self.mongodb(case)
         self._verbs[case.verb] += 1
         self._counts.update(sharded=case.sharded, indexed=bool(case.indexes), errors="error" in answer, empty=answer == {"documents": []})
+        self._counts.update(spread=case.spread, duplicates=answer.get("error") == 11000)
         if difference := compare(case, answer, self._terrane(case)):
             self._classify(difference)
             return None
@@ -59,7 +60,8 @@ class Survey:
         return "\n".join([
             *lines,
             f"{self._verbs.total()} commands: " + ", ".join(f"{count} {verb}" for verb, count in self._verbs.most_common()),
-            f"{counts['sharded']:d} sharded, {counts['indexed']:d} with indexes; "
-            f"MongoDB refused {counts['errors']:d} and returned no documents for {counts['empty']:d}",
+            f"{counts['sharded']:d} sharded, {counts['spread']:d} spread, {counts['indexed']:d} with indexes; "
+            f"MongoDB refused {counts['errors']:d} ({counts['duplicates']:d} as duplicates) "
+            f"and returned no documents for {counts['empty']:d}",
             f"same answer: {counts['same']}; another of several errors: {counts['either']}; "
             f"known differences: {known}; unknown differences: {unknown}"])

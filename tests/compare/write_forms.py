@@ -1,4 +1,4 @@
-"""Sends the same writes alone, in bulks and in transactions: to MongoDB, and to Terrane unsharded and on 128 chunks."""
+"""Sends the same writes alone, in bulks and in transactions: to MongoDB, and to Terrane unsharded, spread and on 128 chunks."""
 import contextlib
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
@@ -8,9 +8,9 @@ from typing import Any
 
 import pymongo
 from bson import Int64
-from generate_bulks import INDEXES, KEYS, SHARD_KEY, Document, Statements
+from generate_bulks import DOCUMENTS, INDEXES, KEYS, SHARD_KEY, Document, Statements
 from pymongo.errors import OperationFailure
-from servers import mongodb_uri, terrane_uri
+from servers import local_cluster, mongodb_uri
 
 CHUNKS = 128
 PARTS = {"insert": "documents", "update": "updates", "delete": "deletes"}
@@ -111,7 +111,7 @@ def generate(random: Random, count: int, model: Collection) -> Iterator[Writes]:
         yield writes
 
 
-def spread(client: Any, namespace: str) -> None:
+def shard(client: Any, namespace: str) -> None:
     """The chunks lie on two shards, and change the shard three times."""
     client.admin.command("balancerStop")
     client.admin.command("shardCollection", namespace, key={SHARD_KEY: 1})
@@ -139,15 +139,17 @@ def agrees(form: Callable[[Collection, Writes], list[Document]], writes: Writes,
 
 
 def run(program: Path, seed: int, count: int) -> int:
-    with terrane_uri(program) as our_uri, mongodb_uri(replicas=1) as their_uri, contextlib.ExitStack() as stack:
-        our_client, their_client = (stack.enter_context(pymongo.MongoClient(uri)) for uri in (our_uri, their_uri))
+    with local_cluster(program, shards=3) as cluster, mongodb_uri(replicas=1) as their_uri, contextlib.ExitStack() as stack:
+        our_client, their_client = (stack.enter_context(pymongo.MongoClient(uri)) for uri in (cluster.uri, their_uri))
         sides = {}
         for form in FORMS:
-            spread(our_client, f"sharded.{form.__name__}")
+            shard(our_client, f"sharded.{form.__name__}")
             sides[form] = (Collection(stack, their_client.forms, form.__name__),
-                           [Collection(stack, our_client[layout], form.__name__) for layout in ("unsharded", "sharded")])
+                           [Collection(stack, our_client[layout], form.__name__) for layout in ("unsharded", "sharded", "spread")])
+            our_client.spread[form.__name__].create_index("serial", name="one_serial", unique=True)
+            cluster.spread(f"spread.{form.__name__}", [{"_id": DOCUMENTS * part // 6} for part in range(1, 6)])
         for writes in generate(Random(seed), count, Collection(stack, their_client.forms, "model")):
             if not all(agrees(form, writes, *sides[form]) for form in FORMS):
                 return 1
-    print(f"{count} writes give MongoDB's answers and documents in {len(FORMS)} forms, unsharded and on {CHUNKS} chunks")
+    print(f"{count} writes give MongoDB's answers and documents in {len(FORMS)} forms: unsharded, spread and on {CHUNKS} chunks")
     return 0
