@@ -11,8 +11,9 @@ ACCOUNTS, BALANCE, GROUP, GROUPS, ITEMS, STILL, SPREAD = 30, 100, 40, 4, 150, 30
 STUCK_SECONDS = 90
 KEYS: list[Doc] = [{"a": 1}, {"a": "hashed"}, {"_id": 1}, {"_id": "hashed"}, {"b": 1, "a": 1}]
 SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products", "members", "lists", "rows", "invoices",
-           "outbox"]
-UNSHARDED = ["names", "sums", "report", "log"]
+           "outbox", "handles"]
+UNSHARDED = ["names", "sums", "report", "log", "users"]
+RACED = ["users", "handles"]  # they have global indexes, and users is spread
 CASELESS = {"locale": "en", "strength": 2}
 MEMBER_SCHEMA = {"required": ["team", "tickets"], "properties": {"rank": {"bsonType": "int", "minimum": 0}}}
 # Further arguments of `terrane collection create`.

@@ -7,10 +7,12 @@ from datetime import datetime, timezone
 from random import Random
 
 from cluster import findings_in
-from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
+from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, RACED, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
+from owners import any_id
 from run import Run
 
-FAVORITES = ["accounts", "counters", "items", "still", "products", "products", "members", "members", "lists", "lists", "invoices"]
+FAVORITES = ["accounts", "counters", "items", "still", "products", "products", "members", "members", "lists", "lists", "invoices",
+             *RACED, *RACED]
 
 
 class Operator:
@@ -38,12 +40,14 @@ class Operator:
 
     def step(self, random: Random) -> None:
         weights = {"move": 3, "reversible": 4, "rollback": 4, "split": 3, "merge": 3, "index": 3, "reshard": 2, "compact": 1,
-                   "pause": 2, "verify": 2}
+                   "pause": 2, "verify": 2, "entries": 2}
         kind = random.choices(list(weights), list(weights.values()))[0]
         if random.random() < 0.4:  # otherwise the next step meets the last one
             self.name = random.choice(SHARDED + UNSHARDED + FAVORITES)
         name, full = self.name, f"t.{self.name}"
         point = key_of(random.randrange(STILL if name == "still" else GROUPS * GROUP))
+        if name in RACED:
+            point["_id"] = any_id(random)
         key = {"_id": 0}
         with self.run.request("read config"):
             entry = self.run.db.client.config.collections.find_one({"_id": full})
@@ -63,6 +67,8 @@ class Operator:
             self.pause_a_move(random)
         elif kind == "verify":
             self.verify(full)
+        elif kind == "entries":
+            self.move_entries(random)
         elif kind == "compact":
             self.do(kind, "collection", "compact", full)
         elif kind == "split":
@@ -82,6 +88,18 @@ class Operator:
             missing = ["--allow-missing-key"] if name == "members" else []
             if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background", *missing):
                 self.run.reshardings[name] -= 1
+
+    def move_entries(self, random: Random) -> None:
+        """Splits or moves a chunk of a global index."""
+        indexes = []
+        with suppress(RuntimeError):  # the metadata service may be down
+            indexes = [info["index"] for info in self.cluster.ask("index", "list", f"t.{random.choice(RACED)}")["indexes"]]
+        if hidden := [f"unique-{index['global']['entries']}" for index in indexes if "global" in index]:
+            chunk = random.choice(hidden), "--key", f"hash:{random.randrange(16):x}"
+            if random.random() < 0.2:
+                self.do("split entries", "chunk", "split", *chunk)
+            else:
+                self.do("move entries", "chunk", "move", *chunk, "--to", random.choice(SHARDS))
 
     def pause_a_move(self, random: Random) -> None:
         moves = []

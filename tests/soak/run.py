@@ -21,12 +21,11 @@ from dataset import STUCK_SECONDS, Step
 # A request, and a part of an error that the documentation announces for it.
 DOCUMENTED = [
     ("cursor", "the index that this search read was dropped"),  # indexes.md
-    ("change key", "reshard"),  # transactions.md
     ("", "(max-queue-time)"),  # monitoring.md: the machine is too busy
 ]
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
           "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",
-          "status", "lists", "real time", "rows", "lock", "outbox", "snapshot"]
+          "status", "lists", "real time", "rows", "lock", "outbox", "snapshot", "owners"]
 
 
 def difference(seen: Iterable[Any], right: Iterable[Any]) -> str:

@@ -23,12 +23,13 @@ from typing import Any
 from builds import examine_builds
 from capped import CappedLog
 from cluster import NEED_NETWORK, Cluster
-from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, SHARDED, STILL, STUCK_SECONDS,
+from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, RACED, SHARDED, STILL, STUCK_SECONDS,
                      UNSHARDED, key_of, still_document)
 from faults import FAULTS, NEED_PEERS, Faults
 from lists import Lists, Rows
 from members import Members, PreImages
 from operations import Operator
+from owners import Owners
 from payments import Invoices, Outbox, report
 from products import Products
 from run import CHECKS, Run
@@ -75,12 +76,13 @@ def dump(run: Run, db: Any) -> Dump:
 
 def compare(run: Run, seen: Dump, right: Dump, check: str, text: str, without: str = "") -> None:
     for name in sorted((seen.keys() | right.keys()) - {without}):
-        run.expect_same(seen[name].values(), right[name].values(), check, f"{name} {text}")
+        lasting = [document for document in right[name].values() if "expires" not in document]
+        run.expect_same(seen[name].values(), lasting, check, f"{name} {text}")
     run.expect(list(seen["log"]) == list(right["log"]), check, f"the order of log {text}")
 
 
 def indexes_of(db: Any) -> list[tuple[str, Doc]]:
-    return [(name, dict(index)) for name in [*SHARDED, "names"] for index in db[name].list_indexes()]
+    return [(name, dict(index)) for name in [*SHARDED, "names", "users"] for index in db[name].list_indexes()]
 
 
 def options_of(db: Any) -> list[tuple[str, Doc]]:
@@ -104,6 +106,9 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         fill(run, products, log)
         lists.fill()
         invoices.fill()
+        raced = [Owners(run, name, spread=name in UNSHARDED) for name in RACED]
+        for owners in raced:
+            owners.fill()
         pre_images = PreImages(run, members)
         members.fill(Random(options.seed))
         declared = options_of(run.db)
@@ -118,13 +123,14 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (faults.step, 1),
             (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1), (rows.insert, 4), (rows.upsert, 1), (rows.upsert, 1),
-            (outbox.step, 2), (partial(report, run), 1)]
+            (outbox.step, 2), (partial(report, run), 1), *((owners.audit, 2) for owners in raced)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
         threads += [run.repeat(f"appender {n}", lists.client, 0.3) for n in range(3)]
         threads.append(run.repeat("relay", lists.relay, 0.1))
         threads += [run.repeat(f"charger {n}", invoices.worker, 1) for n in range(2)]
+        threads += [run.repeat(f"owner {n}", owners.racer, 0.2) for n, owners in enumerate(raced * 3)]
         try:
             cores = run.pace()
         finally:  # a thread could start a server again after the cluster has stopped
@@ -138,6 +144,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         busy_until_ms = int(time.time() * 1000)
 
         operator.finish()
+        for owners in raced:
+            owners.race.finish(owners.collection)
         stream.read_to_end()
         data, indexes = dump(run, run.db), indexes_of(run.db)
         bank.finish(data)
@@ -172,6 +180,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         with Cluster(options.terrane, directory / name, 1, []) as cluster:
             cluster.ask("restore", operator.archive, *to)
             db = cluster.connect()
+            for owners in raced:
+                owners.race.probe(db[owners.collection.name])
             restored = dump(run, db)
             if to:
                 compare(run, restored, stream.rebuild(moment), "backup", f"as of {moment}", without="expiring")
