@@ -18,7 +18,9 @@ namespace {
 
 constexpr const char* kUsage = R"(Usage: terrane-bench-load URI KIND CLIENTS ORDERS RATE
 Prints "ready", sends requests until standard input ends, and prints their rate and latencies as JSON.
-  KIND  read, list, range, insert, update, update-indexed, hot, transaction or mixed
+  URI   may name the database; default: shop
+  KIND  read, list, range, insert, update, update-indexed, hot, transaction, mixed,
+        read-by-code, update-by-code, insert-code, insert-ordered or insert-unordered
   RATE  requests a second, whose latencies count from their planned time; 0: as many as possible
 )";
 
@@ -26,11 +28,20 @@ using Clock = std::chrono::steady_clock;
 using Request = bool (ShopClient::*)();
 
 const std::map<std::string_view, Request> kRequests = {
-    {"read", &ShopClient::Read},     {"list", &ShopClient::List},
-    {"range", &ShopClient::Range},   {"insert", &ShopClient::Insert},
-    {"update", &ShopClient::Update}, {"update-indexed", &ShopClient::UpdateIndexed},
-    {"hot", &ShopClient::Hot},       {"transaction", &ShopClient::Transaction},
+    {"read", &ShopClient::Read},
+    {"list", &ShopClient::List},
+    {"range", &ShopClient::Range},
+    {"insert", &ShopClient::Insert},
+    {"update", &ShopClient::Update},
+    {"update-indexed", &ShopClient::UpdateIndexed},
+    {"hot", &ShopClient::Hot},
+    {"transaction", &ShopClient::Transaction},
     {"mixed", &ShopClient::Mixed},
+    {"read-by-code", &ShopClient::ReadByCode},
+    {"update-by-code", &ShopClient::UpdateByCode},
+    {"insert-code", &ShopClient::InsertCode},
+    {"insert-ordered", &ShopClient::InsertOrdered},
+    {"insert-unordered", &ShopClient::InsertUnordered},
 };
 
 struct LoadOptions {

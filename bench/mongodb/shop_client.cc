@@ -1,6 +1,7 @@
 #include "shop_client.h"
 
 #include <string>
+#include <vector>
 
 namespace terrane::bench {
 namespace {
@@ -9,12 +10,17 @@ OwnedBson Own(bson_t* document) {
   return {document, bson_destroy};
 }
 
+const char* DatabaseOf(const mongoc_client_t* client) {
+  const char* const named = mongoc_uri_get_database(mongoc_client_get_uri(client));
+  return named != nullptr ? named : "shop";
+}
+
 }  // namespace
 
 ShopClient::ShopClient(mongoc_client_t* client, int orders)
     : client_(client),
-      orders_(mongoc_client_get_collection(client, "shop", "orders"), mongoc_collection_destroy),
-      events_(mongoc_client_get_collection(client, "shop", "events"), mongoc_collection_destroy),
+      orders_(mongoc_client_get_collection(client, DatabaseOf(client), "orders"), mongoc_collection_destroy),
+      events_(mongoc_client_get_collection(client, DatabaseOf(client), "events"), mongoc_collection_destroy),
       order_ids_(0, orders - 1) {}
 
 bool ShopClient::Read() {
@@ -70,6 +76,40 @@ bool ShopClient::Transaction() {
 
 bool ShopClient::Mixed() {
   return random_() % 2 == 0 ? Read() : Update();
+}
+
+bool ShopClient::ReadByCode() {
+  return Find(AnyCode(), Own(BCON_NEW("limit", BCON_INT32(1), "singleBatch", BCON_BOOL(true))));
+}
+
+bool ShopClient::UpdateByCode() {
+  const auto update = Own(BCON_NEW("$inc", "{", "views", BCON_INT32(1), "}"));
+  return mongoc_collection_update_one(orders_.get(), AnyCode().get(), update.get(), nullptr, nullptr, &error_);
+}
+
+bool ShopClient::InsertCode() {
+  return mongoc_collection_insert_one(events_.get(), EventWithCode().get(), nullptr, nullptr, &error_);
+}
+
+OwnedBson ShopClient::AnyCode() {
+  const std::string code = "code-" + std::to_string(AnyOrder());
+  return Own(BCON_NEW("code", BCON_UTF8(code.c_str())));
+}
+
+OwnedBson ShopClient::EventWithCode() {
+  const std::string code = std::to_string(std::uniform_int_distribution<uint64_t>()(random_));
+  const std::string text(400, 'x');
+  return Own(BCON_NEW("code", BCON_UTF8(code.c_str()), "text", BCON_UTF8(text.c_str())));
+}
+
+bool ShopClient::InsertBatch(bool ordered) {
+  constexpr int kBatch = 100;
+  std::vector<OwnedBson> events;
+  events.reserve(kBatch);
+  const bson_t* batch[kBatch];
+  for (const bson_t*& event : batch) event = events.emplace_back(EventWithCode()).get();
+  const auto options = Own(BCON_NEW("ordered", BCON_BOOL(ordered)));
+  return mongoc_collection_insert_many(events_.get(), batch, kBatch, options.get(), nullptr, &error_);
 }
 
 bool ShopClient::Find(const OwnedBson& filter, const OwnedBson& options) {

@@ -30,10 +30,20 @@ class ShopClient {
   bool Transaction();    // two updates
   bool Mixed();          // a read or an update
 
+  // For unique.py, whose orders and events each have a code of their own.
+  bool ReadByCode();
+  bool UpdateByCode();
+  bool InsertCode();
+  bool InsertOrdered() { return InsertBatch(true); }
+  bool InsertUnordered() { return InsertBatch(false); }
+
   const char* error() const { return error_.message; }  // of the request that has just failed
 
  private:
   int AnyOrder() { return order_ids_(random_); }
+  OwnedBson AnyCode();
+  OwnedBson EventWithCode();
+  bool InsertBatch(bool ordered);
   bool Find(const OwnedBson& filter, const OwnedBson& options);
   bool Increment(int id, const char* field, const bson_t* options = nullptr);
 

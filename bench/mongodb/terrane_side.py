@@ -37,12 +37,12 @@ def _answers_soon(address: str) -> bool:
 
 
 @contextlib.contextmanager
-def terrane_cluster(terrane: Path, directory: Path, shards: int, replicas: int) -> Iterator[str]:
+def terrane_cluster(terrane: Path, directory: Path, shards: int, replicas: int, *flags: str) -> Iterator[str]:
     """Yields the URI of the proxy of `terrane cluster start`."""
     # The servers outlive that command. A shell stops them when its input ends; Ctrl-C does not reach its process group.
     stop = ["sh", "-c", 'read -r line; exec "$@"', "sh", str(terrane), "cluster", "stop", "--dir", str(directory)]
     start = dying_with_parent(terrane, "cluster", "start", "--dir", directory, "--shards", shards, "--replicas", replicas,
-                              "--mongo", "--json", f"--wait={START_SECONDS}s")
+                              "--mongo", "--json", f"--wait={START_SECONDS}s", *flags)
     guard = subprocess.Popen(stop, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, process_group=0)
     try:
         started = subprocess.run(start, capture_output=True, text=True)
