@@ -22,10 +22,12 @@ failed=0
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch)
   mkdir -p "$work/$name"
+  flags=(--seeds "$seeds")
+  [[ $name != unique_* ]] || flags+=(--unique)
   if ! build_patched system_simulate "$patch" "$work/$name"; then
     echo "FAIL: $name: does not build"
     failed=1
-  elif timeout 900 "$work/$name/system_simulate" --seeds "$seeds" >"$work/$name.log" 2>&1; then
+  elif timeout 900 "$work/$name/system_simulate" "${flags[@]}" >"$work/$name.log" 2>&1; then
     echo "FAIL: $name: not found in $seeds seeds"
     failed=1
   elif grep -q FAILED "$work/$name.log"; then

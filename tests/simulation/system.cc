@@ -34,10 +34,12 @@ SimulatedSystem::SimulatedSystem(const SystemOptions& given) : options(given), w
   }
   for (uint64_t i = 1; i <= 2; ++i) proxies.push_back(std::make_unique<Proxy>(this, StrCat("proxy-", i)));
   bystander = std::make_unique<Bystander>(&world, "operator");
+  if (options.unique) unique = std::make_shared<UniqueWorkload>(this);
   ChooseWeather();
 }
 
 SimulatedSystem::~SimulatedSystem() {
+  if (unique != nullptr) unique->Stop();
   for (const auto& proxy : proxies) proxy->Kill();
   for (const auto& replica : shard_replicas) replica->Kill();
   for (const auto& node : meta_nodes) node->Kill();
@@ -111,7 +113,8 @@ SystemResult SimulatedSystem::Run() {
     }
   };
   run_until([this] { return ready; }, kPatience, "the collection is never made");
-  const Time end = world.now() + std::chrono::milliseconds(options.fault_ms);
+  // A global index needs about half of its time to get ready.
+  const Time end = world.now() + std::chrono::milliseconds(options.fault_ms) * (options.unique ? 2 : 1);
   faults = options.faults;
   if (faults) world.After(world.Between(50ms, 300ms), [this] { NextFault(); });
   while (!world.failed() && world.now() < end) world.Step();
@@ -122,7 +125,14 @@ SystemResult SimulatedSystem::Run() {
     run_until([this] { return IndexesSettled(); }, kPatience, "an index is not built after the faults ended");
   }
   run_until([this] { return ClientsWentOn(); }, kPatience, "a client makes no progress after the faults ended");
+  if (unique != nullptr) {
+    run_until([this] { return unique->HasGlobalIndex(); }, kPatience, "the global index never gets ready");
+    run_until([this, then = unique->clients().ended()] { return unique->clients().ended() >= then + 10; }, kPatience,
+              "no client gets a unique value after the faults ended");
+  }
   stopping = true;
+  run_until([this] { return unique == nullptr || unique->ended(); }, kPatience,
+            "a request for a unique value, or a pass, does not end after the faults did");
   run_until([this] { return transactions.WentOn(); }, kPatience, "a client commits nothing after the faults ended");
   run_until([this] { return transactions.Stopped(); }, kPatience, "a transaction does not end after the faults did");
   run_until(
@@ -145,8 +155,8 @@ SystemResult SimulatedSystem::Run() {
       ++answers;
     });
   }
-  bool judged = false;
-  if (!world.failed()) transactions.Judge([&judged] { judged = true; });
+  bool judged = options.unique;
+  if (!world.failed() && !judged) transactions.Judge([&judged] { judged = true; });
   run_until([&] { return judged && answers == keys.size(); }, kPatience, "the last reads do not end");
   run_until([this] { return MetaLeader() != nullptr; }, kPatience, "no metadata node leads after the faults ended");
   if (!world.failed()) ledger.CheckAtEnd();

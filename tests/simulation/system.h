@@ -14,6 +14,7 @@
 #include "simulation/system_proxy.h"
 #include "simulation/system_shard.h"
 #include "simulation/system_transactions.h"
+#include "simulation/system_unique.h"
 #include "simulation/system_world.h"
 #include "support/memory_store.h"
 
@@ -66,6 +67,22 @@ struct SimulatedSystem {
   void AskMetadata(v1::MetadataCommand command, std::function<void(const v1::CommandResult&)> then);
   // The node that leads, as far as anybody can see; nullptr: none.
   MetaNode* MetaLeader();
+  Proxy* AnyProxy() { return proxies[world.random().Below(proxies.size())].get(); }
+  // Calls `then` once, also if the proxy dies.
+  template <typename Request>
+  void AskProxy(Proxy* proxy, const Request& request, Time timeout,
+                std::function<void(const absl::StatusOr<Message>&)> then) {
+    const std::string asked = world.tracing() ? StrCat(request.GetTypeName(), " ", request.ShortDebugString()) : "";
+    const auto once = [this, proxy, asked, waiting = std::make_shared<decltype(then)>(std::move(then))](
+                          const absl::StatusOr<Message>& answer) {
+      if (!*waiting) return;
+      if (world.tracing()) world.Trace(StrCat(proxy->name(), " answers ", answer.status().ToString(), " to ", asked));
+      std::exchange(*waiting, nullptr)(answer);
+    };
+    const Time patience = proxy->alive() ? timeout + 200ms : 20ms;
+    bystander->After(patience, [once] { once(absl::UnavailableError("the proxy does not answer")); });
+    proxy->After(world.Between(50us, 500us), [=] { proxy->Serve(frames::kMethodOf<Request>, request, timeout, once); });
+  }
 
   // ---- indexes (system_indexes.cc) ----
   // Creates or drops one.
@@ -114,6 +131,7 @@ struct SimulatedSystem {
   std::unique_ptr<Bystander> bystander;
   std::vector<Client> clients;
   TransactionWorkload transactions{this};
+  std::shared_ptr<UniqueWorkload> unique;  // null without SystemOptions::unique
 
   // What the seed chose.
   Time rest_until{0};  // clients and operators do nothing before

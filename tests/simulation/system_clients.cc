@@ -2,6 +2,7 @@
 #include <utility>
 
 #include "common/status.h"
+#include "metadata/state/global_indexes.h"
 #include "rpc/status.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
@@ -90,6 +91,7 @@ void SimulatedSystem::SetUp() {
       }
       return AskMetadata(command, [self, number](const v1::CommandResult&) { (*self)(number + 1); });
     }
+    if (unique != nullptr) return unique->Begin();
     command.mutable_create_collection()->set_name(kCollection);
     command.mutable_create_collection()->set_shard_key(ShardKeySpec());
     command.mutable_create_collection()->add_split_points(KeyOf("e"));
@@ -100,6 +102,8 @@ void SimulatedSystem::SetUp() {
       (*make_chunk)(0);
     });
   };
+  (*register_shard)(0);
+  if (unique != nullptr) return;
   for (const char* name : kLists) ledger.AddList(KeyOf(name));
   for (size_t i = 0; i < kClients; ++i) {
     Client client;
@@ -110,7 +114,6 @@ void SimulatedSystem::SetUp() {
     ledger.AddRegister(client.own_register);
     clients.push_back(std::move(client));
   }
-  (*register_shard)(0);
 }
 
 void SimulatedSystem::NextOperation(Client* client) {
@@ -169,7 +172,7 @@ void SimulatedSystem::Begin(Client* client) {
 
 void SimulatedSystem::TryOperation(Client* client) {
   const uint64_t sequence = ++client->sequence;
-  Proxy* proxy = proxies[world.random().Below(proxies.size())].get();
+  Proxy* proxy = AnyProxy();
   // A read that is asked again is a new one.
   if (!client->operation.writes()) Begin(client);
   // The proxy may die with it.
@@ -278,8 +281,12 @@ void SimulatedSystem::OperatorActs() {
     return AskMetadata(command, [later](const v1::CommandResult&) { later(); });
   }
   if (world.Chance(index_permille)) return ChangeIndexes(later);
-  const auto& chunks = state.FindCollection(CollectionId(collection))->chunks;
-  if (chunks.size() < 5 && world.Chance(split_permille)) {
+  const bool of_entries = unique != nullptr && world.Chance(400);
+  const auto* const chosen = state.FindCollection(CollectionId(of_entries ? unique->MovableEntries() : collection));
+  if (chosen == nullptr) return later();
+  const auto& chunks = chosen->chunks;
+  const bool may_split = !of_entries && !chosen->record.unsharded() && !metadata::WaitsForGlobalIndexes(chosen->record);
+  if (may_split && chunks.size() < 5 && world.Chance(split_permille)) {
     const std::string at = KeyOf(kSplitPoints[world.random().Below(std::size(kSplitPoints))]);
     world.Call<v1::CommandResult>(
         bystander.get(), leader, "split", 6s,
@@ -300,7 +307,7 @@ void SimulatedSystem::OperatorActs() {
   if (target == chunk.shard() || chunk.migration_id() != 0) return later();
   v1::MetadataCommand command;
   auto* start = command.mutable_start_migration();
-  start->set_collection_id(collection);
+  start->set_collection_id(chunk.collection_id());
   *start->mutable_range() = chunk.range();
   start->set_expected_token(chunk.token());
   start->set_target(target);

@@ -149,6 +149,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
     if (!result.status.ok()) return world.Probe("commit refused at apply");
     if (world.Chance(200)) system_.Aim(replica.group());
     if (entry.has_prepare() || entry.transaction().has_prepared()) system_.AimAtProxy();
+    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), entry);
     return system_.transactions.Applied(replica.shard(), entry);
   }
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
@@ -163,6 +164,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
         return Fail("the oplog lacks the documents that patches have made");
       whole.mutable_write()->mutable_changes()->Swap(logged.mutable_changes());
     }
+    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), whole);
     system_.transactions.Applied(replica.shard(), whole);
     return WriteApplied(whole.write(), entry.hybrid_time());
   }
@@ -373,6 +375,7 @@ void SystemLedger::CheckDigests(ShardReplica& replica) {
 // ---- metadata -------------------------------------------------------------------------------------------------------
 
 void SystemLedger::MetadataApplied(const metadata::State& state) {
+  if (system_.unique != nullptr) system_.unique->ledger().MetadataApplied(state);
   v1::MetadataState now = state.ToProto();
   for (const std::string& broken : metadata::CheckInvariants(now)) Fail(broken);
   if (metadata_ && metadata_->revision() <= now.revision()) {
@@ -389,7 +392,11 @@ void SystemLedger::MetadataApplied(const metadata::State& state) {
     if (record.reverses() != 0 && record.stage() == v1::Migration::ABORTED) system_.world.Probe("window closed");
     if (record.stage() != v1::Migration::COMMITTED) continue;
     system_.world.Probe("move committed");
-    CheckIndexes(state, record.target(), CopyId(record.target_copy()));
+    if (record.collection_id() == system_.collection) {
+      CheckIndexes(state, record.target(), CopyId(record.target_copy()));
+    } else {
+      system_.world.Probe("entries moved");
+    }
     if (record.attempts_size() > 0) system_.world.Probe("move committed after an ended attempt");
   }
   metadata_ = std::move(now);

@@ -31,6 +31,11 @@ void SimulatedSystem::ChooseWeather() {
   }
   think_max = world.Chance(700) ? 100ms : 20ms;
   fault_pause_max = world.Chance(500) ? 700ms : 250ms;
+  if (!options.unique) return;
+  index_permille = 0;
+  outcomes_expire = false;  // its writes are repeated for longer
+  split_permille += 200;    // a spread collection begins with one chunk
+  fault_pause_max *= 3;     // most of its writes need several shards
 }
 
 RaftReplica* SimulatedSystem::SomeReplica() {

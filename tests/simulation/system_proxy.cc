@@ -4,6 +4,7 @@
 
 #include "common/feature_level.h"
 #include "frames/errors.h"
+#include "proxy/global/entry_work.h"
 #include "rpc/status.h"
 #include "simulation/system.h"
 
@@ -49,6 +50,16 @@ void DeliverCommit(ShardReplica* replica, uint16_t method, const Message& reques
   replica->After(delay, [=] { replica->Serve(method, *request, timeout, reply); });
 }
 
+// `time` is that of the request, and becomes that of the answer.
+ShardReplica::Reply<Message> ExchangeTimes(ShardReplica* replica, const std::shared_ptr<uint64_t>& time,
+                                           ShardReplica::Reply<Message> reply) {
+  replica->hybrid().ObserveForeign(*time);
+  return [replica, time, reply = std::move(reply)](const absl::StatusOr<Message>& answer) {
+    *time = replica->hybrid().Latest();
+    reply(answer);
+  };
+}
+
 }  // namespace
 
 // A request to a replica. The product has one peer for each connection; here each request has its own, so that requests
@@ -68,14 +79,19 @@ class Proxy::Attempt final : public frames::Peer, public std::enable_shared_from
     const Message sent(request.New());
     sent->CheckTypeAndMergeFrom(request);
     const Time timeout = deadline - proxy_.Now();
+    // Connections carry hybrid times. Only the proxy's own transactions may count on that, so other seeds go without.
+    const bool has_times = proxy_.world().options().unique;
+    const auto time = std::make_shared<uint64_t>(has_times ? proxy_.hybrid_->Latest() : 0);
     proxy_.world().Call<Message>(
         &proxy_, &replica_, "request", timeout,
-        [&replica = replica_, method, sent, timeout, arrived = std::make_shared<bool>()](auto reply) {
+        [&replica = replica_, method, sent, timeout, has_times, time, arrived = std::make_shared<bool>()](auto reply) {
+          if (has_times) reply = ExchangeTimes(&replica, time, std::move(reply));
           if (!IsStepOfCommit(method)) return replica.Serve(method, *sent, timeout, std::move(reply));
           // The proxy takes the refusal of its only attempt as final. It may, because TCP delivers nothing twice.
           if (!std::exchange(*arrived, true)) DeliverCommit(&replica, method, sent, timeout, std::move(reply));
         },
-        [self = shared_from_this(), call](absl::StatusOr<Message> answer) {
+        [self = shared_from_this(), call, time](absl::StatusOr<Message> answer) {
+          self->proxy_.hybrid_->ObserveForeign(*time);
           self->proxy_.attempts_.erase(self->number_);
           self->proxy_.Answer(
               [&] { self->End(call, answer.status(), {.message = answer.ok() ? answer->get() : nullptr}); },
@@ -129,6 +145,7 @@ class Proxy::Pages final : public proxy::FindStream {
 Proxy::Proxy(SimulatedSystem* system, std::string name) : Process(&system->world, std::move(name)), system_(*system) {}
 
 void Proxy::OnBoot() {
+  hybrid_ = std::make_unique<HybridClock>(this);
   executor_ = std::make_unique<SimulatedExecutor>(this);
   timer_ = std::make_unique<SimulatedTimer>(this);
   host_ = std::make_unique<proxy::ProxyHost>(proxy::ProxyHost::Options{
@@ -184,6 +201,12 @@ void Proxy::Serve(uint16_t method, const google::protobuf::MessageLite& request,
 void Proxy::Find(const v1::FindRequest& request, Time timeout, Pages::Done reply) {
   auto pages = std::make_shared<Pages>(this, request, timeout, std::move(reply));
   host_->documents()->Find(pages->request(), pages);
+}
+
+void Proxy::DoEntryWork(const v1::EntryWork& work, std::function<void(v1::EntryReport)> reply) {
+  const auto kept = std::make_shared<const v1::EntryWork>(work);
+  WhenEnded(proxy::DoEntryWork(host_->statements(), *kept, Now() + 20ms),
+            [kept, reply = std::move(reply)](v1::EntryReport report) { reply(std::move(report)); });
 }
 
 uint64_t Proxy::SnapshotOf(const v1::RetryId& transaction) {

@@ -27,6 +27,8 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
   // The documents of all pages.
   void Find(const v1::FindRequest& request, Time timeout,
             std::function<void(absl::StatusOr<std::vector<std::string>>)> reply);
+  // One step of 20 ms.
+  void DoEntryWork(const v1::EntryWork& work, std::function<void(v1::EntryReport)> reply);
   // The hybrid time at which a transaction reads. 0: it has none here.
   uint64_t SnapshotOf(const v1::RetryId& transaction);
   void OnWatchEvent(uint64_t stream, uint64_t number, const v1::WatchEvent& event);
@@ -54,6 +56,7 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
 
   SimulatedSystem& system_;
   // Of this life.
+  std::unique_ptr<HybridClock> hybrid_;
   std::unique_ptr<SimulatedExecutor> executor_;
   std::unique_ptr<SimulatedTimer> timer_;
   std::unique_ptr<proxy::ProxyHost> host_;

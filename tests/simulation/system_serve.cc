@@ -27,6 +27,8 @@ void Serve(Process& process, const frames::Methods& methods, uint16_t method,
   const frames::Methods::Method* found = methods.Find(method);
   if (found == nullptr) return reply(absl::UnimplementedError("there is no such method"));
   auto served = std::make_shared<Served>(process, *found, request, timeout);
+  // As for drivers, which have the promise of one effect also for writes without the shard key.
+  served->call.waivers().shard_key = process.world().options().unique;
   found->run(served->call, *served->request, served->response.get(),
              [&world = process.world(), served, reply = std::move(reply)](const absl::Status& status) {
                if (served->request == nullptr) return world.Fail("a server answers a request twice");

@@ -67,6 +67,7 @@ Position ShardReplica::OpenMachine() {
   After(kOutcomeTick, [this] { WatchOutcomes(); });
   After(kOutcomeTick, [this] { BuildIndexes(); });
   doubts_ = {};
+  inheriting_.clear();
   After(kOutcomeTick, [this] { WatchDoubts(); });
   return store_.AppliedPosition();
 }

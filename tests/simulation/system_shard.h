@@ -37,6 +37,7 @@ class ShardReplica final : public RaftReplica {
   const std::string& shard() const { return group().name; }
   shard::Applier* applier() const { return &host_->applier(); }
   storage::MemoryStore& store() { return store_; }
+  HybridClock& hybrid() { return *hybrid_; }
   SimulatedSystem& system() { return system_; }
 
   // ---- documents ----
@@ -70,6 +71,8 @@ class ShardReplica final : public RaftReplica {
   void ReadIndex(std::function<void(absl::Status)> done) override;
   // What is wrong with the entries of the chunk's complete indexes; empty: nothing. (system_shard_indexes.cc)
   std::string CompareIndexes(const shard::OwnedChunk& chunk);
+  // It leads, and its log may have all kinds of entries.
+  bool KnowsLastLevel() const;
   // Somebody should ask the metadata service now.
   void PokeOutcomeWatch();
 
@@ -108,6 +111,7 @@ class ShardReplica final : public RaftReplica {
   void ReadOplogUntil(const v1::ReadOplogRequest& request, Time end, Reply<v1::OplogBatch> reply);
 
   void SetIndexes(const v1::SetIndexes& entry, Reply<migration::StepAnswer> reply);
+  void ReportIndexes(const v1::SetIndexes& entry, const Reply<migration::StepAnswer>& reply);
   void BuildIndexes();
   void ProposeIndexStep(v1::ShardEntry entry);
 
@@ -148,6 +152,7 @@ class ShardReplica final : public RaftReplica {
   rpc::LeaderTracker metadata_;
   std::map<std::string, rpc::LeaderTracker> other_shards_;
   shard::Doubts doubts_;
+  std::set<uint64_t> inheriting_;  // the arrivals whose history it is asking for
   bool outcome_poked_ = false;
   bool forgetting_ = false;  // ForgetMoves is proposed
   bool indexing_ = false;    // a step of an index is proposed

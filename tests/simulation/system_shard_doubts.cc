@@ -118,11 +118,14 @@ void ShardReplica::ExpireOutcomesOfSeveralShards() {
 
 void ShardReplica::InheritHistories() {
   for (const shard::Arrivals::Want& want : applier()->history().Wanted()) {
+    // Otherwise the requests multiply among shards that ask each other.
+    if (!inheriting_.insert(want.request.arrival()).second) continue;
     CallShard<v1::ChunkHistory>(
         want.shard, "read history",
         [want](ShardReplica& other, auto reply) { reply(shard::ReadHistory(other.host_->core(), want.request)); },
         [this, want](absl::StatusOr<v1::ChunkHistory> answer) {
           if (answer.ok() && !answer->changes().empty()) world().Probe("a new owner inherited old versions");
+          inheriting_.erase(want.request.arrival());
           applier()->history().Inherit(want, std::move(answer));
         });
   }

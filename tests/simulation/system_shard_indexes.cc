@@ -15,7 +15,7 @@ using shard::EntryResult;
 void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::StepAnswer> reply) {
   const CopyId copy(entry.copy_id());
   if (!shard::MustSet(applier()->IndexesOf(copy).get(), entry)) {
-    return reply(shard::StatusOfIndexes(applier()->IndexesOf(copy).get(), entry));
+    return ReportIndexes(entry, reply);
   }
   v1::ShardEntry logged;
   *logged.mutable_set_indexes() = entry;
@@ -24,17 +24,29 @@ void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::Step
     logged.mutable_set_indexes()->set_at_once(true);
     world().Probe("index built at once");
   }
-  ProposeEntry(std::move(logged),
-               [this, copy, entry, reply = std::move(reply)](const absl::StatusOr<EntryResult>& result) {
-                 if (!result.ok()) return reply(result.status());
-                 if (absl::Status status = ToStatus(*result, MoveRef()); !status.ok()) return reply(status);
-                 reply(shard::StatusOfIndexes(applier()->IndexesOf(copy).get(), entry));
-               });
+  ProposeEntry(std::move(logged), [this, entry, reply = std::move(reply)](const absl::StatusOr<EntryResult>& result) {
+    if (!result.ok()) return reply(result.status());
+    if (absl::Status status = ToStatus(*result, MoveRef()); !status.ok()) return reply(status);
+    ReportIndexes(entry, reply);
+  });
+}
+
+void ShardReplica::ReportIndexes(const v1::SetIndexes& entry, const Reply<migration::StepAnswer>& reply) {
+  const CopyId copy(entry.copy_id());
+  const auto is_filling = [](const v1::Index& index) { return index.global().stage() == v1::GlobalIndex::FILLING; };
+  if (std::ranges::any_of(entry.indexes(), is_filling) &&
+      applier()->locks().Find(host_->core().transactions->PreparedByNow(copy)) != nullptr)
+    return reply(Unavailable("a prepared transaction may lack its entries"));
+  reply(shard::StatusOfIndexes(applier()->IndexesOf(copy).get(), entry));
+}
+
+bool ShardReplica::KnowsLastLevel() const {
+  return Serving() && host_->proposer().Knows(kFeatureLevel);
 }
 
 void ShardReplica::BuildIndexes() {
   After(world().Between(2ms, 40ms), [this] { BuildIndexes(); });
-  const bool needs_level = system_.index_permille > 0 || system_.options.transactions;
+  const bool needs_level = system_.index_permille > 0 || system_.options.transactions || system_.options.unique;
   std::erase_if(index_steps_, [this](const auto& one) {
     const auto indexes = applier()->IndexesOf(one.first);
     return !Serving() || indexes == nullptr || indexes->Settled();

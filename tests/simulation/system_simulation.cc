@@ -12,7 +12,7 @@ SystemResult RunSystemSimulation(const SystemOptions& options) {
 }
 
 std::string ReplayCommand(const SystemOptions& options) {
-  return StrCat("./dev simulate --seed ", options.seed, " --trace");
+  return StrCat("./dev simulate --seed ", options.seed, options.unique ? " --unique" : "", " --trace");
 }
 
 const std::vector<std::string>& Probes::Names() {
@@ -150,6 +150,22 @@ const std::vector<std::string>& Probes::Names() {
   return names;
 }
 
+const std::vector<std::string>& Probes::NamesOfUnique() {
+  static const std::vector<std::string> names = {
+      "write with unique values acknowledged",
+      "duplicate value refused",
+      "values swapped",
+      "collection spread",
+      "unique index failed for a duplicate",
+      "entries filled",
+      "entry taken over",
+      "entry swept",
+      "entries moved",
+      "unique values checked at the end",
+  };
+  return names;
+}
+
 uint64_t Probes::Count(const std::string& name) const {
   auto found = hits_.find(name);
   return found == hits_.end() ? 0 : found->second;
@@ -159,9 +175,9 @@ void Probes::Add(const Probes& other) {
   for (const auto& [name, count] : other.hits_) hits_[name] += count;
 }
 
-std::vector<std::string> Probes::NeverHit() const {
+std::vector<std::string> Probes::NeverHit(const SystemOptions& options) const {
   std::vector<std::string> never;
-  for (const std::string& name : Names()) {
+  for (const std::string& name : options.unique ? NamesOfUnique() : Names()) {
     if (Count(name) == 0) never.push_back(name);
   }
   return never;
@@ -178,7 +194,8 @@ std::string Probes::ToString(uint64_t seeds) const {
   };
   for (const std::string& name : Names()) line(name);
   for (const auto& [name, count] : hits_) {
-    if (std::find(Names().begin(), Names().end(), name) == Names().end()) line("(not in the list) " + name);
+    if (std::ranges::count(Names(), name) > 0) continue;
+    line(std::ranges::count(NamesOfUnique(), name) > 0 ? name : "(not in the list) " + name);
   }
   return out;
 }

@@ -8,7 +8,8 @@
 // and the log below Raft. Written anew, because the product's have threads: the hosts of the other parts
 // (system_raft.h, system_shard.h, system_import.h, system_metadata.h, and the routes in system_proxy.h).
 //
-// What is checked is in system_ledger.h and system_transaction_ledger.h. docs/internals/testing.md tells how to work with it.
+// What is checked is in system_ledger.h, system_transaction_ledger.h and system_unique_ledger.h. docs/internals/testing.md tells
+// how to work with it.
 #pragma once
 
 #include <cstdint>
@@ -23,6 +24,7 @@ struct SystemOptions {
   int64_t fault_ms = 2500;  // virtual time before the faults end
   bool moves = true;
   bool transactions = true;
+  bool unique = false;  // instead of all other clients, those that compete for unique values (system_unique.h)
   bool faults = true;
   bool trace = false;  // what happens, on stderr
   // The hash after each event is put at the end of `record`; a run that differs from `expect` fails where it does.
@@ -35,10 +37,12 @@ class Probes {
  public:
   // The names that there are; a hit of another one is a mistake of ours.
   static const std::vector<std::string>& Names();
+  // Those that only SystemOptions::unique meets.
+  static const std::vector<std::string>& NamesOfUnique();
   void Hit(const char* name, uint64_t times = 1) { hits_[name] += times; }
   uint64_t Count(const std::string& name) const;
   void Add(const Probes& other);
-  std::vector<std::string> NeverHit() const;
+  std::vector<std::string> NeverHit(const SystemOptions& options) const;
   // A table of all.
   std::string ToString(uint64_t seeds) const;
 

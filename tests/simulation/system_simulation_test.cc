@@ -78,11 +78,31 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
 }
 INSTANTIATE_TEST_SUITE_P(Range, SystemSimulation, testing::Range(0, 4));
 
+TEST(SystemSimulationTest, KeepsValuesUniqueAcrossShards) {
+  ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
+  constexpr uint64_t kSeeds = kSeedsEach / 4;
+  SystemOptions options{.unique = true};
+  Probes probes;
+  for (options.seed = 1; options.seed <= kSeeds; ++options.seed) {
+    const SystemResult result = RunSystemSimulation(options);
+    ASSERT_EQ(result.failure, "") << "replay: " << ReplayCommand(options);
+    probes.Add(result.probes);
+  }
+  EXPECT_EQ(probes.Count("unique values checked at the end"), kSeeds);
+  if (kSeedsEach < 100) return;
+  EXPECT_GT(probes.Count("write with unique values acknowledged"), 20 * kSeeds);
+  for (const char* name : {"duplicate value refused", "values swapped", "collection spread", "entries filled",
+                           "entry taken over", "entry swept", "entries moved"}) {
+    EXPECT_GT(probes.Count(name), 0u) << name;
+  }
+}
+
 TEST(SystemSimulationTest, EqualSeedsGiveEqualRuns) {
   ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
-  for (uint64_t seed : {3u, 77u, 1234u}) {
+  for (uint64_t seed : {3u, 77u, 1234u, 2000u}) {
     SystemOptions options;
     options.seed = seed;
+    options.unique = seed == 2000;
     const SystemResult one = RunSystemSimulation(options);
     const SystemResult other = RunSystemSimulation(options);
     EXPECT_EQ(one.trace_hash, other.trace_hash);

@@ -34,7 +34,7 @@ class TransactionClient {
     system_.bystander->After(pause + kBeat - (world_.now() + pause) % kBeat, [this] {
       if (world_.now() < system_.rest_until) return Next();
       plan_ = ChooseTransaction(world_.random(), busy_group_);
-      Begin(AnyProxy());
+      Begin(system_.AnyProxy());
     });
   }
 
@@ -42,12 +42,12 @@ class TransactionClient {
   void Glance() {
     goes_on_ = false;
     plan_.statements = {{.kind = Statement::Kind::kScanGroup, .name = {busy_group_, '0'}}};
-    Begin(AnyProxy());
+    Begin(system_.AnyProxy());
     Within(60ms, [this] {
       if (!stopped()) return;
       plan_.form = Form::kPlain;
       plan_.statements.front().kind = Statement::Kind::kAppend;
-      Begin(AnyProxy());
+      Begin(system_.AnyProxy());
     });
   }
 
@@ -64,25 +64,8 @@ class TransactionClient {
   void Within(Time most, std::function<void()> then) {
     system_.bystander->After(world_.Between(0ms, most), std::move(then));
   }
-  Proxy* AnyProxy() { return system_.proxies[world_.random().Below(system_.proxies.size())].get(); }
   // Some calls end while their entry is on its way.
   Time SomeTimeout() { return world_.Chance(150) ? world_.Between(1ms, 8ms) : kTimeout; }
-
-  // Calls `then` once, also if the proxy dies.
-  template <typename Request>
-  void Ask(Proxy* proxy, const Request& request, Time timeout, std::function<void(const Answer&)> then) {
-    const std::string asked = world_.tracing() ? StrCat(request.GetTypeName(), " ", request.ShortDebugString()) : "";
-    const auto once = [this, proxy, asked,
-                       waiting = std::make_shared<decltype(then)>(std::move(then))](const Answer& answer) {
-      if (!*waiting) return;
-      if (world_.tracing()) world_.Trace(StrCat(proxy->name(), " answers ", answer.status().ToString(), " to ", asked));
-      std::exchange(*waiting, nullptr)(answer);
-    };
-    const Time patience = proxy->alive() ? timeout + 200ms : 20ms;
-    system_.bystander->After(patience, [once] { once(absl::UnavailableError("the proxy does not answer")); });
-    proxy->After(world_.Between(50us, 500us),
-                 [=] { proxy->Serve(frames::kMethodOf<Request>, request, timeout, once); });
-  }
 
   void Begin(Proxy* proxy) {
     const bool owes_commit = goes_on_ && !went_on_;
@@ -111,7 +94,7 @@ class TransactionClient {
     *request.mutable_transaction() = id_;
     request.set_index(std::ssize(before));
     request.set_locks(locks_);
-    Ask(run.proxy, request, kTimeout, [this, run, statement](const Answer& answer) mutable {
+    system_.AskProxy(run.proxy, request, kTimeout, [this, run, statement](const Answer& answer) mutable {
       if (!answer.ok()) return Refused(run, answer.status());
       const auto& response = static_cast<const v1::StatementResponse&>(**answer);
       if (!statement.TakeAnswer(response))
@@ -128,16 +111,16 @@ class TransactionClient {
     if (world_.Chance(40)) {
       v1::AbortRequest request;
       *request.mutable_transaction() = id_;
-      return Ask(run.proxy, request, kTimeout, [this, run](const Answer& answer) {
+      return system_.AskProxy(run.proxy, request, kTimeout, [this, run](const Answer& answer) {
         End(run, TransactionOutcome::kAborted, "transaction aborted by its client");
-        if (answer.ok()) Commit(run, AnyProxy());  // must fail
+        if (answer.ok()) Commit(run, system_.AnyProxy());  // must fail
       });
     }
     Commit(run, run.proxy);
     if (run.token.empty()) return;  // nobody stores the outcome of a transaction that has only read
     SometimesRepeat([this, run] {
       if (run.record == current_) world_.Probe("two commits at once");
-      Commit(run, world_.Chance(300) ? run.proxy : AnyProxy());
+      Commit(run, world_.Chance(300) ? run.proxy : system_.AnyProxy());
     });
   }
 
@@ -154,8 +137,8 @@ class TransactionClient {
     v1::CommitRequest request;
     *request.mutable_transaction() = run.record->id;
     request.set_recovery_token(run.token);
-    Ask(proxy, request, SomeTimeout(), [this, run, proxy](const Answer& answer) {
-      if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { Commit(run, AnyProxy()); });
+    system_.AskProxy(proxy, request, SomeTimeout(), [this, run, proxy](const Answer& answer) {
+      if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { Commit(run, system_.AnyProxy()); });
       if (rpc::ReasonOf(answer.status()) == v1::ErrorDetail::OUTCOME_FORGOTTEN && system_.outcomes_expire) {
         world_.Probe("outcome forgotten");
         return End(run, TransactionOutcome::kUnknown, "transaction ended with unknown outcome");
@@ -175,7 +158,7 @@ class TransactionClient {
       operation->set_collection(kCollection);
       *operation->mutable_operation() = statement.ToOperation();
     }
-    Ask(AnyProxy(), request, SomeTimeout(), [this, run](const Answer& answer) {
+    system_.AskProxy(system_.AnyProxy(), request, SomeTimeout(), [this, run](const Answer& answer) {
       if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { Apply(run); });
       if (absl::IsFailedPrecondition(answer.status())) return End(run, TransactionOutcome::kAborted, "batch refused");
       if (!answer.ok()) return Unexpected(answer.status());
@@ -191,7 +174,7 @@ class TransactionClient {
   void WritePlainly(const Run& run) {
     v1::UpdateRequest request = run.record->statements.front().ToRequest().update();
     *request.mutable_retry() = id_;
-    Ask(AnyProxy(), request, kTimeout, [this, run](const Answer& answer) {
+    system_.AskProxy(system_.AnyProxy(), request, kTimeout, [this, run](const Answer& answer) {
       if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { WritePlainly(run); });
       if (!answer.ok()) return Unexpected(answer.status());
       End(run, TransactionOutcome::kCommitted, "plain write among transactions");
@@ -199,13 +182,14 @@ class TransactionClient {
   }
 
   void ReadPlainly(const Run& run) {
-    Ask(AnyProxy(), plan_.statements.front().ToRequest().find_one(), kTimeout, [this, run](const Answer& answer) {
-      if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { ReadPlainly(run); });
-      if (!answer.ok()) return Unexpected(answer.status());
-      Statement& read = run.record->statements.emplace_back(plan_.statements.front());
-      read.seen[read.name] = ContentOf(static_cast<const v1::FindOneResponse&>(**answer).document());
-      End(run, TransactionOutcome::kCommitted, "plain read among transactions");
-    });
+    system_.AskProxy(system_.AnyProxy(), plan_.statements.front().ToRequest().find_one(), kTimeout,
+                     [this, run](const Answer& answer) {
+                       if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { ReadPlainly(run); });
+                       if (!answer.ok()) return Unexpected(answer.status());
+                       Statement& read = run.record->statements.emplace_back(plan_.statements.front());
+                       read.seen[read.name] = ContentOf(static_cast<const v1::FindOneResponse&>(**answer).document());
+                       End(run, TransactionOutcome::kCommitted, "plain read among transactions");
+                     });
   }
 
   void AskAgain(const Run& run, std::function<void()> ask) {
@@ -222,7 +206,7 @@ class TransactionClient {
       // Its proxy may still renew its locks.
       v1::AbortRequest request;
       *request.mutable_transaction() = run.record->id;
-      Ask(run.proxy, request, kTimeout, [](const Answer&) {});
+      system_.AskProxy(run.proxy, request, kTimeout, [](const Answer&) {});
       return End(run, kAborted, "statement not answered");
     }
     switch (rpc::ReasonOf(status)) {
