@@ -87,7 +87,7 @@ class TerraneShops(Shops):
     def _cpu_seconds(self) -> float:
         return sum(time.clock_gettime(~process["pid"] << 3 | 2) for process in self._processes)  # as clock_getcpuclockid(3)
 
-    def cpu_us(self, kind: str) -> float:
+    def cpu_us(self, kind: str, clients: int = CLIENTS) -> float:
         """Of all servers, for one request."""
         cores = 0.0
 
@@ -97,7 +97,7 @@ class TerraneShops(Shops):
             time.sleep(seconds)
             cores = (self._cpu_seconds() - before) / (time.monotonic() - began)
 
-        rate = self.rate("unique", kind, measure=measure)
+        rate = self.rate("unique", kind, clients, measure)
         return 1e6 * cores / rate
 
 
@@ -143,6 +143,9 @@ class Rows:
             two = TerraneShops(stack, self._options, 2)
             for kind in "read", "read-by-code", "update", "update-by-code":
                 self._compare(f"CPU time, {kind}, against two shards", functools.partial(self._eight.cpu_us, kind),
+                              functools.partial(two.cpu_us, kind), "µs", 1.5)
+                # Requests that meet on a shard share its syncs and system calls.
+                self._compare("the same with equally many clients for each shard", functools.partial(self._eight.cpu_us, kind, 4 * CLIENTS),
                               functools.partial(two.cpu_us, kind), "µs", 1.5)
 
     def inserts(self) -> None:

@@ -9,6 +9,7 @@
 #include "mongo/id_index.h"
 #include "mongo/index_specs.h"
 #include "mongo/reading.h"
+#include "mongo/sharding/key_index.h"
 #include "mongo/sizes.h"
 #include "proxy/write/failed_index.h"
 
@@ -191,12 +192,23 @@ Task CheckUniqueId(Command& command, const v1::Index& index) {
   const auto map = command.shared.proxy.routes->Get();
   if (const routing::CollectionRoutes* const routes = map->FindCollection(command.collection)) {
     if (routes->indexes != nullptr && IndexNamed(*routes->indexes, index.name()) != nullptr) co_return absl::OkStatus();
+    const bool has_collation = routes->options != nullptr && !routes->options->collation().empty();
     for (const Field& field : Fields(routes->shard_key)) {
-      if (field.name != "_id" && !routes->looks_unsharded()) co_return absl::OkStatus();
+      if ((field.name != "_id" || has_collation) && !routes->looks_unsharded()) co_return absl::OkStatus();
     }
   }
   co_return Error(Code::kCannotCreateIndex,
                   "the option unique is not valid for an _id index, unless the shard key has other fields");
+}
+
+// For a drop of all indexes. In MongoDB, a unique shard key outlasts that.
+void SpareUniqueKey(const Command& command, const Indexes& present, std::vector<std::string>* names) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  if (routes == nullptr || routes->looks_unsharded() || !command.FollowsMongoDb()) return;
+  for (const v1::Index& index : present) {
+    if (MakesKeyUnique(index, routes->shard_key)) std::erase(*names, index.name());
+  }
 }
 
 // `chosen` is a name, a key, "*" or an array of names.
@@ -277,6 +289,8 @@ Task ListIndexes(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(status);
   Documents specs;
   for (const v1::Index& index : present) {
+    // mongorestore refuses a dump with two indexes on `_id`.
+    if (&index != &present.front() && index.has_global() && index.key() == IdIndex().key()) continue;
     std::string spec = &index == &present.front() ? SpecOfIdIndex(index, kind) : SpecOf(index);
     if (!HasFailed(index) && !spec.empty()) specs.push_back(std::move(spec));
   }
@@ -302,6 +316,7 @@ Task DropIndexes(Command& command) {
                     ", the index of the shard key; it takes no space");
   }
   TERRANE_CO_RETURN_IF_ERROR(found);
+  if (chosen.type() == Type::kString && chosen.AsString() == "*") SpareUniqueKey(command, present, &names);
   command.reply.Append("nIndexesWas", CountOfIndexes(command, present, kind));
   co_return co_await DropNamed(command, names);
 }

@@ -150,7 +150,7 @@ std::string PercentOfCalls(int64_t part, int64_t all) {
 }
 
 std::string CostOfAskingAll(std::vector<const v1::QueryStatistics*> queries, int64_t all) {
-  if (all == 0) return "No request for it is known, so the cost for its queries is not either.";
+  if (all == 0) return "No request for it is known, so its queries cannot be judged.";
   if (queries.empty()) return StrCat("None of its ", all, " known requests will ask all shards.");
   std::ranges::stable_sort(queries, std::greater(), [](const auto* one) { return one->figures().calls(); });
   int64_t calls = 0;

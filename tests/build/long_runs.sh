@@ -37,6 +37,7 @@ for part in "$@"; do
       ;;
     seeds)
       run ./dev simulate --seeds 10000
+      run ./dev simulate --unique --seeds 2000
       run ./dev simulate --raft --seeds 10000
       run ./dev simulate --nodes --seeds 10000
       run env TERRANE_LONG=1 TERRANE_SEEDS=2000 ./dev test -R '^search_test\.PropertyTest|^shard_test\..*PowerCut'

@@ -227,6 +227,10 @@ def spread_keeps_its_promises(site: Site) -> None:
 
     count = app.users.count_documents({})
     assert app.users.update_many({}, [{"$set": {"mail": {"$concat": ["x", "$mail"]}}}]).modified_count == count
+    app.users.update_many({}, [{"$set": {"rank": "$_id"}}])
+    app.users.create_index("rank", unique=True, sparse=True)
+    assert app.users.update_many({"_id": {"$lt": 152}}, {"$inc": {"rank": -1}}).modified_count == 151
+    app.users.drop_index("rank_1")
     again = [UpdateOne({"_id": n}, {"$set": user(n)}, upsert=True) for n in range(100, 320)]
     assert app.users.bulk_write(again, ordered=False).upserted_count == 19
     expect_unique(app.users)
@@ -239,6 +243,7 @@ def spread_keeps_its_promises(site: Site) -> None:
     cluster.run("restore", "backup", "--only", USERS, "--as", "app.copy")
     assert "spread" in cluster.run("collection", "stats", "app.copy")
     expect_code(11000, lambda: app.copy.insert_one({**user(300), "_id": -1}))
+    cluster.run("balancer", "set", USERS, "--spread", "off")
     app.copy.aggregate([{"$match": {"team": 3}}, {"$out": "users"}])
-    assert app.users.distinct("team") == [3]
+    assert app.users.distinct("team") == [3] and '"never_spread": true' in json.dumps(cluster.ask("collection", "list"))
     expect_unique(app.users)

@@ -65,6 +65,7 @@ def make_keys_and_ids_unique(site: Site) -> None:
     for _ in range(2):
         it.run("shardCollection", "users", key={"mail": 1}, unique=True)
     it.fill("users")
+    shop.users.drop_indexes()
     expect_code(11000, lambda: shop.users.insert_one({"mail": "m1"}))
     assert list(shop.users.index_information()) == ["_id_", "mail_1"] and it.config.collections.find_one("shop.users")["unique"]
     it.refused(72, "shardCollection", "hashed", key={"k": "hashed"}, unique=True)
@@ -81,10 +82,15 @@ def make_keys_and_ids_unique(site: Site) -> None:
     expect_code(11000, lambda: shop.orders.insert_one({"k": 99, "mail": "m1"}))
     for _ in range(2):
         shop.command("createIndexes", "orders", indexes=[{"key": {"_id": 1}, "unique": True}])
-    assert shop.orders.index_information()["_id_1"]["unique"]
+    assert "_id_1" not in shop.orders.index_information() and "_id_1" in it.cluster.run("index", "list", "shop.orders")
     expect_code(11000, lambda: shop.orders.insert_one({"_id": 1, "k": 99}))
     shop.orders.drop_index("_id_1")
     shop.orders.insert_one({"_id": 1, "k": 99})
+
+    shop.create_collection("names", collation={"locale": "en", "strength": 2}).insert_one({"_id": "Z"})
+    it.run("shardCollection", "names", key={"_id": 1})
+    shop.names.create_index("_id", unique=True)
+    expect_code(11000, lambda: shop.names.insert_one({"_id": "z"}))
 
 
 def change_shard_keys(site: Site) -> None:

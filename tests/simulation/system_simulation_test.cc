@@ -97,6 +97,14 @@ TEST(SystemSimulationTest, KeepsValuesUniqueAcrossShards) {
   }
 }
 
+// One attempt of a delete goes by the entry, and another one through a proxy that does not use the index yet.
+TEST(SystemSimulationTest, DeletesOnceWhenAValueChangesHands) {
+  ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
+  SystemOptions options{.unique = true};
+  options.seed = 475;
+  EXPECT_EQ(RunSystemSimulation(options).failure, "");
+}
+
 TEST(SystemSimulationTest, EqualSeedsGiveEqualRuns) {
   ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
   for (uint64_t seed : {3u, 77u, 1234u, 2000u}) {

@@ -21,7 +21,6 @@ from dataset import STUCK_SECONDS, Step
 # A request, and a part of an error that the documentation announces for it.
 DOCUMENTED = [
     ("cursor", "the index that this search read was dropped"),  # indexes.md
-    ("", "(max-queue-time)"),  # monitoring.md: the machine is too busy
 ]
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
           "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",

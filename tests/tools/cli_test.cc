@@ -67,7 +67,8 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
            {{"fnd", "shop.orders"}, "error: no command terrane fnd. Did you mean find?"},
            {{"collection", "creat", "x"}, "error: no command terrane collection creat. Did you mean create?"},
            {{"collection"},
-            "error: terrane collection needs a command: create, set, shard, advise, reshard, unshard, compact, rename, "
+            "error: terrane collection needs a command: create, set, shard, spread, advise, reshard, unshard, compact, "
+            "rename, "
             "close, "
             "open, "
             "drop, "

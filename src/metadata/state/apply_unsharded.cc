@@ -67,7 +67,13 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   if (taken != state_.names_.end())
     TERRANE_RETURN_IF_ERROR(CheckWriter(state_.collections_[taken->second].record, command.writer()));
   Change();
-  if (taken != state_.names_.end()) Drop(taken->second);
+  if (taken != state_.names_.end()) {
+    // $out replaces its target in this way.
+    if (const v1::Collection& old = state_.collections_[taken->second].record;
+        old.has_balancing() && !record.has_balancing())
+      *record.mutable_balancing() = old.balancing();
+    Drop(taken->second);
+  }
   v1::NameChange change;
   change.set_renamed_to(command.to());
   NoteNameChange(record, std::move(change));

@@ -163,7 +163,8 @@ Task ShardCollection(Command& command) {
   ReadTimeSeries(arguments, &kind);
   const bool is_unique = arguments.Flag("unique");
   if (is_unique && (pattern.hashed_field() || kind.has_time_series()))
-    arguments.Fail(Error(Code::kInvalidOptions, "option 'unique' is neither for a hashed key nor for a time series"));
+    arguments.Fail(Error(Code::kInvalidOptions,
+                         "option 'unique' is not for a hashed key or a time series; create a unique index instead"));
   arguments.RefuseCollation();
   arguments.Refuse({"presplitHashedZones"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());

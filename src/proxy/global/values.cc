@@ -118,6 +118,12 @@ std::optional<NamedValue> ValueInFilter(const OpenCollection& collection, const 
   return std::nullopt;
 }
 
+bool MayHaveValueInFilter(const OpenCollection& collection, const FilterPlan& plan) {
+  return std::ranges::any_of(collection.global_indexes, [&plan](const auto& index) {
+    return plan.parsed && ValuesInFilter(index->key, *plan.parsed);
+  });
+}
+
 bool MayTakeValues(const OpenCollection& collection, const v1::WriteStatement& statement) {
   if (collection.global_indexes.empty() || statement.kind() == v1::WriteStatement::DELETE) return false;
   if (statement.kind() != v1::WriteStatement::UPDATE || statement.upsert()) return true;

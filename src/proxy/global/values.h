@@ -33,6 +33,9 @@ struct NamedValue {
 std::optional<NamedValue> ValueInFilter(const OpenCollection& collection, const FilterPlan& plan,
                                         const v1::SearchOptions& search);
 
+// Whether that may find one at a proxy that has newer routes.
+bool MayHaveValueInFilter(const OpenCollection& collection, const FilterPlan& plan);
+
 // False: the statement is sure to give no document a new value. Only the speed depends on this, and the order of a bulk.
 bool MayTakeValues(const OpenCollection& collection, const v1::WriteStatement& statement);
 

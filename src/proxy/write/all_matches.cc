@@ -69,10 +69,12 @@ class Sweep {
   std::map<ShardName, Walk> Divide(std::deque<WalkPiece> pieces) const {
     std::ranges::sort(pieces, {}, [](const WalkPiece& piece) { return std::string_view(piece.range.min); });
     const auto map = context_.Map();
+    // As before it was spread, a document can take the unique value that an earlier one has freed.
+    const bool keeps_order = context_.collection->spread && MayTakeValues(*context_.collection, write_.statement);
     std::map<ShardName, Walk> walks;
     for (WalkPiece& piece : FitToChunks(*map, context_.collection->id, std::move(pieces))) {
       const routing::ChunkRoute* const chunk = map->Find(context_.collection->id, piece.range.min);
-      walks[chunk != nullptr ? chunk->shard : ShardName()].left.push_back(std::move(piece));
+      walks[chunk != nullptr && !keeps_order ? chunk->shard : ShardName()].left.push_back(std::move(piece));
     }
     return walks;
   }

@@ -175,6 +175,21 @@ bool MayHaveMetRecord(const absl::Status& error) {
   return detail && detail->reason() == v1::ErrorDetail::WRITE_CONFLICT && detail->claim() == 0;
 }
 
+// Returns the stored outcome, as OwnTransaction::Commit.
+Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, const std::vector<uint64_t>& claims,
+                         OwnTransaction* own) {
+  Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
+  // Another attempt may have gone straight to an earlier holder of the value, just before this snapshot.
+  if (counts.ok() && context.is_repeatable && (counts->matched() > 0 || !write.value) &&
+      MayHaveValueInFilter(*context.collection, write.plan)) {
+    const absl::StatusOr<std::string> recorded = co_await FindRetryRecord(context, write.statement);
+    if (!recorded.ok() || !recorded->empty())
+      counts = recorded.ok() ? rpc::WriteConflict("the statement has run before") : recorded.status();
+  }
+  if (counts.ok()) StandForWrite(context, write, *counts, own->attempt());
+  co_return co_await own->Commit(counts);
+}
+
 Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up, OwnTransaction* own,
                             std::shared_ptr<Turns>* turn) {
   constexpr int kQuickAttempts = 3;
@@ -185,9 +200,7 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     if (context.caller->cancelled()) co_return absl::CancelledError("the caller went away");
     if (context.clock().Now() >= give_up)
       co_return NotEndedInTime("the write", Unavailable("other writes want the same documents"));
-    Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
-    if (counts.ok()) StandForWrite(context, write, *counts, own->attempt());
-    counts = co_await own->Commit(counts);
+    Counts counts = co_await AttemptOnce(context, write, claims, own);
     if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
     const absl::Status error = counts.status();
     if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();

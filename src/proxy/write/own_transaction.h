@@ -70,7 +70,7 @@ class OwnTransaction {
   // False: the next attempt would begin too late. `pause`: nullopt for a growing one.
   Task<bool> Pause(MonotonicTime give_up, std::optional<std::chrono::nanoseconds> pause = std::nullopt) {
     if (!pause) pause = backoff_.Next(inside_.clock().Now(), give_up);
-    if (!pause) co_return false;
+    if (!pause || environment_.calls->in_flight->ended()) co_return false;
     co_return co_await Callback<bool>(
         [&](auto then) { environment_.calls->timer->After(*pause, [then] { then(true); }); });
   }

@@ -183,7 +183,7 @@ absl::Status TransactionWrite::CheckNewIds(const v1::WriteEntry& part) const {
   for (const v1::Change& change : part.changes()) {
     if (!change.new_id()) continue;
     const LatchName name = IdLatch(collection, change.id());
-    if (std::ranges::equal_range(new_ids_, name).size() > 1) return conflict();
+    if (std::ranges::upper_bound(new_ids_, name) - std::ranges::lower_bound(new_ids_, name) > 1) return conflict();
     TERRANE_RETURN_IF_ERROR(CheckNotPrepared(core_, name));
     ids.push_back(change.id());
   }
