@@ -110,7 +110,7 @@ TEST(SchemaTest, WaitsForABuildOfTheOpenSide) {
 
 TEST(SchemaTest, LeavesOutAShardKeyOnlyOnTheOperatorsWord) {
   const MongodbCollection orders{
-      "shop", Bson(R"({"name": "orders"})"), {}, Bson(R"({"key": {"a": 1, "b": "hashed"}})"), true};
+      "shop", Bson(R"({"name": "orders"})"), {}, Bson(R"({"key": {"a": 1, "a.b": 1}})"), true};
   EXPECT_THAT(SchemaOf(orders, Plan{}).lacks, ElementsAre(::testing::Field(&Lack::entry, "shop.orders shard key"),
                                                           ::testing::Field(&Lack::entry, "shop.orders zones")));
   const Schema schema = SchemaOf(orders, Plan{.leave_out = {"shop.orders shard key", "shop.orders zones"}});

@@ -109,7 +109,7 @@ class Copying(TwoDatabases):
         self.target.run("collection", "create", "shop.orders", "--shard-key", '{"customer": "hashed"}')
         text = self.run_import("--show", "1", code=1)
         self.assertRegex(text, "refused +_id 2: .*customer.*\n +refused +1 more")
-        self.assertRegex(text, "not copied +index mail_1: .*shard key")
+        self.assertTrue(self.copy.index_information()["mail_1"]["unique"])
         self.assertEqual(self.copy.distinct("_id"), [1])
 
     def test_names_the_unique_index_that_refuses_a_document(self) -> None:

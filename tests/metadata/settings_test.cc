@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 32u);
-  EXPECT_EQ(unset[27].name(), "migration.moves_per_shard");
-  EXPECT_EQ(unset[27].value(), "4");
-  EXPECT_EQ(unset[27].default_value(), "4");
-  EXPECT_NE(unset[27].description(), "");
+  ASSERT_EQ(unset.size(), 33u);
+  EXPECT_EQ(unset[28].name(), "migration.moves_per_shard");
+  EXPECT_EQ(unset[28].value(), "4");
+  EXPECT_EQ(unset[28].default_value(), "4");
+  EXPECT_NE(unset[28].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 33u);
-  EXPECT_EQ(set[27].value(), "2");
-  EXPECT_EQ(set[27].default_value(), "4");
-  EXPECT_EQ(set[32].value(), "copying");
+  ASSERT_EQ(set.size(), 34u);
+  EXPECT_EQ(set[28].value(), "2");
+  EXPECT_EQ(set[28].default_value(), "4");
+  EXPECT_EQ(set[33].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {

@@ -22,7 +22,9 @@ def restores_respelled_keys(site: Site) -> None:
     client.admin.command("shardCollection", "shop.twins", key={"city": "hashed"}, collation={"locale": "simple"})
     for collection in tags, capped:
         collection.insert_many({"_id": name, "code": name} for name in ("paris", "Rome", "oslo", "Wien", "zurich"))
-    twins.insert_many([{"_id": 1, "city": "paris"}, {"_id": 1, "city": "Paris"}, {"_id": 1, "city": "PARIS"}, {"_id": 1}])
+    twins.insert_one({"_id": 1})
+    for city in "paris", "Paris", "PARIS":  # a driver cannot put them on one shard
+        cluster.run("insert", "shop.twins", f'{{"_id": 1, "city": "{city}"}}')
     cluster.run("backup", "create", "backup")
 
     for collection in tags, capped:
@@ -49,7 +51,8 @@ def imports_replace_the_same_spelling(site: Site) -> None:
     client = cluster.mongo()
     twins = client.shop.create_collection("twins", collation=IGNORES_CASE)
     client.admin.command("shardCollection", "shop.twins", key={"city": 1}, collation={"locale": "simple"})
-    twins.insert_many([{"_id": 1, "city": "Paris"}, {"_id": 1, "city": "paris"}])
+    for city in "Paris", "paris":
+        cluster.run("insert", "shop.twins", f'{{"_id": 1, "city": "{city}"}}')
     (site.work / "twins.ndjson").write_text('{"_id": 1, "city": "paris", "seen": true}\n')
     cluster.run("import", "--collection", "shop.twins", "--mode", "upsert", "twins.ndjson")
     assert list(twins.find()) == [{"_id": 1, "city": "Paris"}, {"_id": 1, "city": "paris", "seen": True}]

@@ -209,6 +209,7 @@ def spread_keeps_its_promises(site: Site) -> None:
     assert seen == [("insert", 300), ("insert", 301), ("delete", 301)], seen
 
     session = site.ends.enter_context(client.start_session())
+    write: Any
     for number, write in enumerate((
             {"insert": "users", "documents": [user(400)]},
             {"update": "users", "updates": [{"q": {"_id": 400}, "u": {"$set": {"mail": "a"}, "$inc": {"n": 1}}}]},

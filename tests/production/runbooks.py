@@ -153,10 +153,10 @@ def keep_ranges_in_zones(site: Site) -> None:
     it.refused(61, "updateZoneKeyRange", "orders", zone="US", min={"mail": 0}, max={"mail": 1})
     expect_code(163, lambda: it.admin("removeShardFromZone", "s2", zone="EU"))
     expect_code(163, lambda: it.admin("removeShard", "s2"))
-    assert list(it.config.tags.find({}, {"_id": 0})) == [{"ns": "shop.orders", "tag": "EU", **upper}]
+    assert list(it.config.tags.find({}, {"_id": 0})) == [{"ns": "shop.orders", "tag": "EU"} | upper]
     assert it.run("balancerCollectionStatus", "orders")["firstComplianceViolation"] == "zoneViolation"
     it.admin("balancerStart")
-    wait_until(lambda: it.run("balancerCollectionStatus", "orders")["balancerCompliant"], "the range is in its zone")
+    wait_until(lambda: bool(it.run("balancerCollectionStatus", "orders")["balancerCompliant"]), "the range is in its zone")
     assert it.counts("orders") == {"s1": 70, "s2": 30}
     it.admin("balancerStop")
 
@@ -236,7 +236,7 @@ def move_databases_and_remove_shards(site: Site) -> None:
     with concurrent.futures.ThreadPoolExecutor() as pool:
         ends = [pool.submit(it.refused, 96, command, name, toShard="s2", maxTimeMS=90_000)
                 for command, name in (("moveCollection", "carts"), ("unshardCollection", "orders"))]
-        wait_until(lambda: it.stored_chunks("carts")[0].get("migration_id") and it.record("orders").get("resharding"), "both run")
+        wait_until(lambda: bool(it.stored_chunks("carts")[0].get("migration_id") and it.record("orders").get("resharding")), "both run")
         it.run("abortMoveCollection", "carts")
         it.run("abortUnshardCollection", "orders")
         for end in ends:
@@ -250,7 +250,7 @@ def move_databases_and_remove_shards(site: Site) -> None:
     expect_code(96, lambda: it.admin("addShard", host.replace("s1/", "s2/")))
     assert it.admin("removeShard", "s1")["state"] == "started" and it.config.shards.find_one("s1")["draining"]
     expect_code(20, lambda: it.admin("removeShard", "s2"))
-    wait_until(lambda: it.admin("removeShard", "s1")["state"] == "completed", "the shard is removed")
+    wait_until(lambda: bool(it.admin("removeShard", "s1")["state"] == "completed"), "the shard is removed")
     assert [shard["_id"] for shard in it.admin("listShards")["shards"]] == ["s2"]
     assert it.counts("orders") == it.counts("carts") == it.counts("notes") == {"s2": 100}
 

@@ -114,6 +114,9 @@ class Schemas:
         for name in "c", "bare":
             self.cluster.run("collection", "reshard", f"shop.{name}", "--shard-key", '{"s": "hashed", "k": 1}', "--chunks", "2",
                              "--allow-missing-key")
+            indexes = self.definitions[name][1]  # the shard key is listed as one
+            indexes.pop("k_hashed", None)
+            indexes["s_hashed_k_1"] = {"v": 2, "key": [("s", "hashed"), ("k", 1)]}
         self.cluster.run("backup", "create", "backup")
 
     def fail_over(self) -> None:

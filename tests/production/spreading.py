@@ -11,7 +11,8 @@ def documents_by_shard(place: Node | Cluster, collection: str) -> collections.Co
         shards = place.ask("collection", "stats", collection)["shards"]
         return None if any(int(shard["unknown_chunks"]) for shard in shards) else shards
 
-    return collections.Counter({shard["shard"]: int(shard["documents"]) for shard in wait_until(measure, "all sizes are known")})
+    known: Any = wait_until(measure, "all sizes are known")
+    return collections.Counter({shard["shard"]: int(shard["documents"]) for shard in known})
 
 
 def unevenness(documents: collections.Counter[str], shards: int) -> float:

@@ -68,10 +68,7 @@ TEST_F(CliTest, ErrorsSayWhatToDo) {
            {{"collection", "creat", "x"}, "error: no command terrane collection creat. Did you mean create?"},
            {{"collection"},
             "error: terrane collection needs a command: create, set, shard, spread, advise, reshard, unshard, compact, "
-            "rename, "
-            "close, "
-            "open, "
-            "drop, "
+            "rename, close, open, drop, "
             "list, stats"},
            {{"ls"}, "error: no command terrane ls. See terrane --help"},
            {{"create", "a.b"},

@@ -7,7 +7,7 @@
 #include "mongo/commands.h"
 #include "mongo/index_specs.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sharding/steps.h"
+#include "mongo/sharding/shared_steps.h"
 #include "terrane/v1/placement.pb.h"
 
 namespace terrane::mongo {

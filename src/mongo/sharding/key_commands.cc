@@ -8,7 +8,7 @@
 #include "mongo/index_specs.h"
 #include "mongo/sharding/key_index.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sharding/steps.h"
+#include "mongo/sharding/shared_steps.h"
 #include "mongo/sharding/zones.h"
 
 namespace terrane::mongo {

@@ -2,7 +2,7 @@
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sharding/steps.h"
+#include "mongo/sharding/shared_steps.h"
 
 namespace terrane::mongo {
 namespace {

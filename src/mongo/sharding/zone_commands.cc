@@ -3,7 +3,7 @@
 #include "mongo/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sharding/steps.h"
+#include "mongo/sharding/shared_steps.h"
 #include "mongo/sharding/zones.h"
 #include "routing/range_proto.h"
 #include "terrane/v1/placement.pb.h"

@@ -1,4 +1,4 @@
-#include "mongo/sharding/steps.h"
+#include "mongo/sharding/shared_steps.h"
 
 #include "mongo/admin.h"
 #include "mongo/collection_kinds.h"
