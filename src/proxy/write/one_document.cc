@@ -158,8 +158,7 @@ Counts CountsOfOutcome(Counts outcome, const absl::Status& if_aborted) {
   return outcome.ok() && outcome->decision() != v1::RetryRecord::COMMITTED ? if_aborted : std::move(outcome);
 }
 
-// The answers also bring the times of all shards, so a snapshot has each write that was acknowledged before. nullopt: the
-// statement has left no retry record.
+// nullopt: the statement has left no retry record.
 Task<std::optional<Counts>> RepeatIfRecorded(const WriteContext& context, Write write) {
   const absl::StatusOr<std::string> key = co_await FindRetryRecord(context, write.statement);
   if (!key.ok()) co_return Counts(key.status());
@@ -232,6 +231,8 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
 
 Task<Counts> ChangeUnrecorded(const WriteContext& context, const Write& write) {
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
+  // An upsert by a value that misses its document conflicts at the entry.
+  if (!write.value) own.AskShardsForTimes();
   // A resharding does not copy the retry records of deleted documents.
   if (const auto frozen = context.environment->catalog->Frozen(*context.collection); frozen != nullptr) {
     const v1::RecoveryToken former = PlaceOfOutcome(context, *frozen, write.statement);

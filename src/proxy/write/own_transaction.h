@@ -29,11 +29,14 @@ class OwnTransaction {
     inside_.caller = &call_;
   }
 
+  // For a search: with clocks far apart, the time of the first shard could hide a match on another one.
+  void AskShardsForTimes() { is_fresh_ = true; }
+
   // Returns the context for the statements. `time`: as in Transaction::Options.
   const WriteContext& Begin(std::vector<uint64_t> claims, uint64_t time = 0) {
     has_claims_ = !claims.empty();
     attempt_ = environment_.transactions->Unlisted(
-        {.id = place_.transaction(), .time = time, .claims = std::move(claims), .is_fresh = false});
+        {.id = place_.transaction(), .time = time, .claims = std::move(claims), .is_fresh = is_fresh_});
     attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
     attempt_->WithChanges([this](WriteSet& changes) { changes.SetWriter(inside_.collection->id, inside_.writer); });
     call_.Attach(attempt_->ForCall());
@@ -89,6 +92,7 @@ class OwnTransaction {
   std::shared_ptr<Transaction> attempt_;
   bool is_in_doubt_ = false;
   bool has_claims_ = false;
+  bool is_fresh_ = false;
 };
 
 }  // namespace terrane::proxy
