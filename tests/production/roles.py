@@ -70,7 +70,9 @@ MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNod
     Cluster/FinishUpgrade Cluster/MoveChunk Cluster/PauseMigration Cluster/SetSetting Cluster/SplitChunk Cluster/StepDown Cluster/Verify
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
     Placement/DrainShards Placement/MergeChunks Placement/PinChunk Placement/RemoveShard Placement/SetZone Placement/TagShard
-    Placement/ConfigureBalancing Placement/SpreadCollection
+    Placement/ConfigureBalancing Placement/SpreadCollection addShard removeShard addShardToZone removeShardFromZone
+    updateZoneKeyRange analyzeShardKey refineCollectionShardKey unshardCollection abortUnshardCollection abortMoveCollection movePrimary
+    moveRange mergeChunks mergeAllChunksOnShard splitVector clearJumboFlag configureCollectionBalancing balancerCollectionStatus
     abortReshardCollection balancerStart balancerStop enableSharding moveChunk moveCollection replSetGetStatus reshardCollection
     shardCollection split Workload/BlockQuery Workload/UnblockQuery """
 HOST_MANAGER = "Cluster/Compact compact killAllSessions "
