@@ -153,7 +153,7 @@ v1::EntryReport UniqueWorkload::RunPass(v1::EntryWork::Kind kind) {
   v1::EntryReport sum;
   while (!sum.done() && Rest(30ms)) {
     Proxy* const proxy = system_.AnyProxy();
-    // A step that is not reported in time goes on beside its repetition.
+    // A step that is not reported in time keeps running while it is repeated.
     const auto report = AwaitAnswer<v1::EntryReport>(
         [proxy, &work](auto done) { proxy->After(Time(0), [proxy, work, done] { proxy->DoEntryWork(work, done); }); },
         !proxy->alive() || world_.Chance(100) ? 5ms : 3s);

@@ -12,7 +12,7 @@
 
 namespace terrane::proxy {
 
-// Of the entry for these encoded values. Nobody can find another value with the same name.
+// The `_id` of the entry for these encoded values: a cryptographic hash of them.
 std::string NameOfValue(std::string_view values);
 
 // A value with the entry that it should have.

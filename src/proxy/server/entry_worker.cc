@@ -65,7 +65,7 @@ void EntryWorker::Run() {
     WhenEnded(DoEntryWork(&environment_, work, began + kTimeForAStep),
               [done](v1::EntryReport made) { done->set_value(std::move(made)); });
     report = result.get();
-    // Nobody waits for a sweep, so it leaves half of the time to applications.
+    // A sweep is not urgent, so it leaves half of the time to applications.
     const auto took = std::chrono::duration_cast<std::chrono::milliseconds>(clock.Now() - began);
     pause = std::min(took, work.kind() == v1::EntryWork::SWEEP ? kLongestPause : std::chrono::milliseconds(0));
   }
