@@ -104,7 +104,8 @@ ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collec
     questions[shard].mutable_copies()->Add(ids.begin(), ids.end());
     questions[shard].set_by_index(by_index);
   }
-  return Describe(node, questions, deadline, deadline - node.clock()->Now());
+  const MonotonicTime now = node.clock()->Now();
+  return Describe(node, questions, deadline, deadline - now, now + kReconnectPatience);
 }
 
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,

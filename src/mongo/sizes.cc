@@ -1,9 +1,29 @@
 #include "mongo/sizes.h"
 
+#include <algorithm>
+
 #include "mongo/admin.h"
 #include "mongo/index_specs.h"
 
 namespace terrane::mongo {
+
+namespace {
+
+// Like a read, it waits for a shard that restarts, and for a chunk that changes its owner.
+Task MeasureChunks(Command& command, v1::ListChunksRequest& request, v1::ListChunksResponse* response) {
+  const MonotonicTime deadline = command.DeadlineOr(command.shared.proxy.default_deadline);
+  while (true) {
+    response->Clear();
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, response));
+    const auto silent = std::ranges::find(response->chunks(), false, &v1::ChunkInfo::has_digest);
+    if (silent == response->chunks().end()) co_return absl::OkStatus();
+    if (Clock::System()->Now() >= deadline)
+      co_return Unavailable("shard ", silent->chunk().shard(), " does not answer");
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+  }
+}
+
+}  // namespace
 
 Task MeasureCollection(Command& command, CollectionSizes* sizes) {
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchListedIndexes(command, &sizes->indexes));
@@ -14,9 +34,8 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes) {
   v1::ListChunksRequest request;
   v1::ListChunksResponse response;
   request.set_collection(command.collection);
-  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureChunks(command, request, &response));
   for (const v1::ChunkInfo& chunk : response.chunks()) {
-    if (!chunk.has_digest()) co_return Unavailable("shard ", chunk.chunk().shard(), " does not answer");
     sizes->total.Add(chunk);
     sizes->shards[chunk.chunk().shard()].Add(chunk);
   }

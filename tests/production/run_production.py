@@ -275,6 +275,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "HasOptionsLikeMongodb": schemas.has_options_like_mongodb,
     "StreamsOldDocumentsAndSchemas": schemas.streams_old_documents_and_schemas,
     "RefusesCostlyRequestsQuickly": schemas.refuses_costly_requests_quickly,
+    "SizesWaitForARestart": schema_moves.sizes_wait_for_a_restart,
     "OptionsHoldWhereverTheDataGoes": schema_moves.options_hold_wherever_the_data_goes,
     "WritesWithoutTheKeyLikeMongodb": keyless.writes_without_the_key_like_mongodb,
     "RepeatedWritesChooseOneDocument": keyless.repeated_writes_choose_one_document,

@@ -3,6 +3,7 @@ import itertools
 import json
 import random
 from collections.abc import Callable
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 from rights import expect_code
@@ -142,3 +143,19 @@ def options_hold_wherever_the_data_goes(site: Site) -> None:
         print(event.__name__, flush=True)
         event()
         schemas.check()
+
+
+def sizes_wait_for_a_restart(site: Site) -> None:
+    cluster = Cluster(site, secured=False)
+    client = cluster.mongo()
+    client.shop.c.insert_one({})
+    shards = [name for name, process in cluster.processes.items() if process["role"] == "shard"]
+    for name in shards:
+        cluster.run("cluster", "kill", name)
+    with ThreadPoolExecutor() as pool:
+        stats = pool.submit(client.shop.command, "collStats", "c")
+        wait_until(lambda: stats.done() or client.admin.command("currentOp", secs_running={"$gte": 1}, ns="shop.c")["inprog"],
+                   "the command has waited a second")
+        for name in shards:
+            cluster.run("cluster", "restart", name)
+        assert stats.result()["count"] == 1
