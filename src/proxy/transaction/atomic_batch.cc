@@ -121,6 +121,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
 
   void Attempt(std::vector<uint64_t> claims) {
     counts_.Clear();
+    claims_ = claims;
     transaction_ = transactions_.Unlisted({.id = token_.transaction(), .claims = std::move(claims)});
     transaction_->SetPrimary(CollectionId(token_.collection_id()), token_.primary());
     call_.Attach(transaction_->ForCall());
@@ -172,6 +173,8 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
       if (IsReplaced()) return ChooseAgain(/*asks_frozen=*/true);
       // With claims the next attempt waits on the shard, in a queue.
       std::vector<uint64_t> claims = transaction_->ClaimsForRepeat();
+      // Its claims are on its first shard. If they have not helped, the winner on another shard may need them.
+      if (!claims.empty() && claims == claims_) return YieldClaims(*pause);
       if (!claims.empty()) return Attempt(std::move(claims));
       environment_.calls->timer->After(*pause, [self = shared_from_this()] { self->Attempt({}); });
       return;
@@ -182,6 +185,12 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
                   [self = shared_from_this(), error](const absl::StatusOr<v1::RetryRecord>& outcome) {
                     outcome.ok() ? self->Answer(*outcome, error) : self->done_(outcome.status());
                   });
+  }
+
+  void YieldClaims(std::chrono::nanoseconds pause) {
+    transaction_->Abort([self = shared_from_this(), pause](const absl::Status&) {
+      self->environment_.calls->timer->After(pause, [self] { self->Attempt(self->claims_); });
+    });
   }
 
   void Answer(const v1::RetryRecord& outcome, const absl::Status& if_aborted) {
@@ -220,6 +229,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   bool met_frozen_ = false;
   std::optional<v1::RecoveryToken> former_;   // as that choice has made it
   std::shared_ptr<Transaction> transaction_;  // this field and the next ones: of the current attempt
+  std::vector<uint64_t> claims_;
   v1::RetryRecord counts_;
   v1::BulkWriteRequest bulk_;
   v1::BulkWriteResponse results_;
