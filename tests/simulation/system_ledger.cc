@@ -145,11 +145,16 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
   World& world = system_.world;
   world.Note(position.value() * 31 + static_cast<uint64_t>(entry.entry_case()));
   if (entry.has_reserve_time()) return world.Probe("time reserved");
+  const auto leader_lags = [this, &replica, position] {
+    return std::ranges::any_of(system_.shard_replicas, [&](const auto& one) {
+      return one->shard() == replica.shard() && one->Serving() && one->Applied() < position;
+    });
+  };
   if (entry.has_transaction() || entry.has_prepare() || entry.has_resolve()) {
     if (!result.status.ok()) return world.Probe("commit refused at apply");
     if (world.Chance(200)) system_.Aim(replica.group());
     if (entry.has_prepare() || entry.transaction().has_prepared()) system_.AimAtProxy();
-    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), entry);
+    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), entry, leader_lags);
     return system_.transactions.Applied(replica.shard(), entry);
   }
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
@@ -164,7 +169,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
         return Fail("the oplog lacks the documents that patches have made");
       whole.mutable_write()->mutable_changes()->Swap(logged.mutable_changes());
     }
-    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), whole);
+    if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), whole, leader_lags);
     system_.transactions.Applied(replica.shard(), whole);
     return WriteApplied(whole.write(), entry.hybrid_time());
   }

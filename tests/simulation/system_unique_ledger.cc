@@ -48,7 +48,8 @@ void UniqueLedger::MetadataApplied(const metadata::State& state) {
   CheckValues();
 }
 
-void UniqueLedger::Applied(const std::string& shard, const v1::ShardEntry& entry) {
+void UniqueLedger::Applied(const std::string& shard, const v1::ShardEntry& entry, std::function<bool()> leader_lags) {
+  effect_ = {0, std::move(leader_lags)};
   if (entry.has_write()) return Commit({entry.write()});
   if (entry.has_prepare()) {
     const v1::RetryId& attempt = entry.prepare().attempt();
@@ -101,6 +102,7 @@ void UniqueLedger::NoteDeletion(const std::vector<v1::WriteEntry>& parts, const 
 void UniqueLedger::NoteEffect(int64_t number, const Place& place) {
   if (world_.tracing()) world_.Trace(StrCat("unique: write ", number, " changes ", TextOfPlace(place)));
   Request& request = requests_[number];
+  effect_.write = number;
   if (!request.effects.emplace(place, world_.now()).second || (!request.intent.multi && request.effects.size() > 1))
     world_.Fail(StrCat("write ", number, " takes effect a second time, on ", TextOfPlace(place)));
 }
@@ -122,6 +124,7 @@ void UniqueLedger::Store(const Place& place, const std::string& bson) {
   if (before != 0) {
     values_[before].owners.erase(place);
     values_[before].freed = world_.now();
+    values_[before].release = effect_;
   }
   if (after == 0) return;
   values_[after].name = proxy::NameOfValue(document::EncodeKey(document::Value::Int64(after).view()));
@@ -160,6 +163,8 @@ void UniqueLedger::Begin(int64_t number, const Intent& intent) {
   Request& request = requests_[number];
   request.intent = intent;
   request.began = world_.now();
+  const Effect& release = values_[intent.taken].release;
+  request.overlaps_release = release.leader_lags && release.leader_lags() && requests_[release.write].acknowledged == 0;
   for (const auto& [owner, taker] : values_[intent.sought].owners) {
     if (requests_[taker].acknowledged > 0 && !requests_[taker].intent.multi) request.known_taker = taker;
   }
@@ -178,7 +183,7 @@ void UniqueLedger::RefusedAsDuplicate(int64_t number, Time sent) {
   Refused(number, sent);
   const Request& request = requests_[number];
   const UniqueValue& value = values_[request.intent.taken];
-  if (request.intent.taken != 0 && value.owners.empty() && value.freed < request.began)
+  if (request.intent.taken != 0 && value.owners.empty() && value.freed < request.began && !request.overlaps_release)
     world_.Fail(StrCat("write ", number, " is refused, though value ", request.intent.taken, " is free"));
 }
 

@@ -10,6 +10,7 @@
 // A document is {_id, k: shard key, v: unique value, w: number of its last write, n: count of updates, g: filter of upserts}.
 #pragma once
 
+#include <functional>
 #include <map>
 #include <set>
 #include <string>
@@ -40,7 +41,8 @@ class UniqueLedger {
   explicit UniqueLedger(World* world) : world_(*world) {}
 
   void MetadataApplied(const metadata::State& state);
-  void Applied(const std::string& shard, const v1::ShardEntry& entry);
+  // `leader_lags` tells later whether only followers have applied the entry.
+  void Applied(const std::string& shard, const v1::ShardEntry& entry, std::function<bool()> leader_lags);
 
   // `number` is also that of the statement's RetryId.
   void Begin(int64_t number, const Intent& intent);
@@ -61,10 +63,16 @@ class UniqueLedger {
   const std::map<Place, std::string>& documents() const { return documents_; }
 
  private:
+  // A client can know of it when the leader has applied it, or has answered before that.
+  struct Effect {
+    int64_t write = 0;
+    std::function<bool()> leader_lags;
+  };
   struct Request {
     Intent intent;
     Time began{};
-    int64_t known_taker = 0;  // the acknowledged write that had given the sought value to its document
+    bool overlaps_release = false;  // no client could know yet that the taken value was free
+    int64_t known_taker = 0;        // the acknowledged write that had given the sought value to its document
     std::map<Place, Time> effects;
     int64_t acknowledged = 0;  // documents
   };
@@ -72,6 +80,7 @@ class UniqueLedger {
     std::string name;                 // of its entry
     std::map<Place, int64_t> owners;  // with the write that has made them so
     Time freed{};
+    Effect release;
   };
 
   void Commit(const std::vector<v1::WriteEntry>& parts);
@@ -96,6 +105,7 @@ class UniqueLedger {
   std::map<int64_t, Request> requests_;
   bool had_duplicates_ = false;
   Time last_change_{};
+  Effect effect_;  // the latest
 };
 
 }  // namespace terrane::simulation
