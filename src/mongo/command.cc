@@ -105,7 +105,7 @@ absl::Status Command::ReadTransaction() {
                  "a command in a transaction needs lsid, txnNumber and autocommit: false; the first one also "
                  "startTransaction: true");
   }
-  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, *transaction_number, began));
+  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, {*transaction_number, began}).status());
   transaction_id.emplace().set_session(session.data(), session.size());
   transaction_id->set_statement(((*transaction_number + 1) << kIndexBits) - 1);
   transaction_number.reset();

@@ -117,6 +117,7 @@ class Command {
   std::string session;                        // 16 bytes; empty: none
   std::optional<int64_t> transaction_number;  // set: a retryable write, which has a session
   std::optional<v1::RetryId> transaction_id;  // set instead of the number: the command is a part of a transaction
+  Revision sent_after;                        // as in proxy::WriteList
   bool starts_transaction = false;
   std::optional<uint64_t> snapshot_time;            // set: read concern snapshot; 0: the present
   std::shared_ptr<proxy::Transaction> transaction;  // also of a single read at a snapshot; null: none

@@ -211,7 +211,10 @@ absl::Status Admit(Command& command, const KnownCommand* known) {
   if (!command.transaction_number) return absl::OkStatus();
   if ((known->traits & kRetryable) == 0)
     return Error(Code::kInvalidOptions, "txnNumber is for retryable writes, not for ", command.name);
-  return command.shared.sessions.Advance(command.session, *command.transaction_number, command.began);
+  const Sessions::Arrival arrival{*command.transaction_number, command.began, command.peer.id,
+                                  command.shared.proxy.routes->Get()->revision()};
+  TERRANE_ASSIGN_OR_RETURN(command.sent_after, command.shared.sessions.Advance(command.session, arrival));
+  return absl::OkStatus();
 }
 
 Task RunWithVariables(Command& command, const KnownCommand& known) {

@@ -89,6 +89,7 @@ class Writer {
                                         writes_.sorts.lower_bound(next_ + part.size()));
     proxy::WriteList list{.collection = command_.collection,
                           .retry = command_.RetryOf(writes_.first_index + next_),
+                          .sent_after = command_.sent_after,
                           .durable = command_.durable,
                           .ordered = tally_.ordered(),
                           .keeps_misses = part.size() > 1 && !part[0].has_insert(),

@@ -97,12 +97,19 @@ TEST(SystemSimulationTest, KeepsValuesUniqueAcrossShards) {
   }
 }
 
-// One attempt of a delete goes by the entry, and another one through a proxy that does not use the index yet.
-TEST(SystemSimulationTest, DeletesOnceWhenAValueChangesHands) {
+TEST(SystemSimulationTest, PassesTheRareRunsWithUniqueValues) {
   ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
-  SystemOptions options{.unique = true};
-  options.seed = 475;
-  EXPECT_EQ(RunSystemSimulation(options).failure, "");
+  const std::pair<uint64_t, const char*> runs[] = {
+      {223, "two batches claim the same documents on two shards, in opposite orders"},
+      {475,
+       "one attempt of a delete goes by the entry, and another one through a proxy that does not use the index yet"},
+      {584, "the value changes hands and the index becomes global between two attempts"},
+      {1094, "one attempt of an upsert changes the holder, which is deleted before the other attempt looks"}};
+  for (const auto& [seed, what] : runs) {
+    SystemOptions options{.unique = true};
+    options.seed = seed;
+    EXPECT_EQ(RunSystemSimulation(options).failure, "") << what;
+  }
 }
 
 TEST(SystemSimulationTest, EqualSeedsGiveEqualRuns) {

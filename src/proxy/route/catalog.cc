@@ -17,7 +17,7 @@ namespace terrane::proxy {
 namespace {
 
 absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes,
-                                                                 bool may_waive_key = false) {
+                                                                 Revision revision, bool may_waive_key = false) {
   auto collection = std::make_shared<OpenCollection>();
   collection->id = routes.id;
   collection->unsharded = routes.unsharded;
@@ -49,7 +49,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
     if (!key.ok() || key->Fingerprint() != index.fingerprint()) continue;
     key->LimitEntries(index.max_entries_bytes());
     collection->global_indexes.push_back(
-        std::make_shared<const OpenGlobalIndex>(OpenGlobalIndex{index, *std::move(key)}));
+        std::make_shared<const OpenGlobalIndex>(OpenGlobalIndex{index, *std::move(key), revision}));
   }
   if (may_waive_key) {
     auto waived = std::make_shared<OpenCollection>(*collection);
@@ -128,7 +128,8 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(const routi
         (it->second->without_key != nullptr) == may_waive_key)
       return it->second;
   }
-  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, may_waive_key));
+  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection,
+                           OpenRoutes(*routes, map.revision(), may_waive_key));
   std::unique_lock lock(mutex_);
   return open_.insert_or_assign(routes->id, std::move(collection)).first->second;
 }
@@ -137,7 +138,7 @@ std::shared_ptr<const OpenCollection> Catalog::Frozen(const OpenCollection& coll
   if (collection.replaces.value() == 0) return nullptr;
   const auto map = table_->Get();
   const routing::CollectionRoutes* routes = map->FindFrozen(collection.replaces);
-  return routes == nullptr ? nullptr : OpenRoutes(*routes).value_or(nullptr);
+  return routes == nullptr ? nullptr : OpenRoutes(*routes, map->revision()).value_or(nullptr);
 }
 
 }  // namespace terrane::proxy

@@ -23,6 +23,7 @@ namespace terrane::proxy {
 struct OpenGlobalIndex {
   v1::Index definition;
   document::IndexKey key;
+  Revision known_at{};  // of routes that have this definition
 
   CollectionId entries() const { return CollectionId(definition.global().entries()); }
 };

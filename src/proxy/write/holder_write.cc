@@ -36,8 +36,17 @@ Task<std::optional<Counts>> ChangeHolder(const WriteContext& context, Write writ
   }
 }
 
+bool IsFirstHolder(const NamedValue& value, Transaction& attempt) {
+  const std::optional<std::string> written = attempt.WithChanges([&value](const WriteSet& changes) {
+    return changes.Find({value.index->entries(), routing::KeyOfEntry(value.name), routing::IdOfEntry(value.name)});
+  });
+  if (!written) return false;
+  const absl::StatusOr<routing::GlobalEntry> entry = routing::GlobalEntry::Parse(*written);
+  return entry.ok() && entry->takes == 1;
+}
+
 bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index) {
-  return MayRepeatSince(context, index.definition.global().ready_ms());
+  return context.sent_after < index.known_at && MayRepeatSince(context, index.definition.global().ready_ms());
 }
 
 }  // namespace terrane::proxy

@@ -3,6 +3,7 @@
 // A repeated write takes the same way, and finds its retry record: the entry stays when its document gives up the value.
 #pragma once
 
+#include "proxy/transaction/transaction.h"
 #include "proxy/write/shard_write.h"
 
 namespace terrane::proxy {
@@ -14,7 +15,10 @@ inline bool IsMiss(const Counts& counts) {
   return counts.ok() && counts->matched() + counts->deleted() + counts->inserted() == 0;
 }
 
-// Whether an earlier attempt may have removed the value from its document before that had an entry.
+// Whether the attempt gives the value to a document, and its entry knows of no earlier one.
+bool IsFirstHolder(const NamedValue& value, Transaction& attempt);
+
+// Whether an earlier attempt may have changed a holder of the value that never had an entry.
 bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index);
 
 }  // namespace terrane::proxy

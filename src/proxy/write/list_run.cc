@@ -32,6 +32,7 @@ class ListRun {
     context_.durable = list.durable;
     context_.writer = list.writer;
     context_.is_repeatable = list.retry.has_value();
+    context_.sent_after = list.sent_after;
     if (list.ends_at_rename) context_.needed_name = list.collection;
   }
 

@@ -179,7 +179,8 @@ Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, const 
                          OwnTransaction* own) {
   Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
   // Another attempt may have gone straight to an earlier holder of the value, just before this snapshot.
-  if (counts.ok() && context.is_repeatable && (counts->matched() > 0 || !write.value) &&
+  if (counts.ok() && context.is_repeatable &&
+      (counts->matched() > 0 || !write.value || !IsFirstHolder(*write.value, own->attempt())) &&
       MayHaveValueInFilter(*context.collection, write.plan)) {
     const absl::StatusOr<std::string> recorded = co_await FindRetryRecord(context, write.statement);
     if (!recorded.ok() || !recorded->empty())
@@ -268,16 +269,17 @@ bool KeepsValue(const WriteContext& context, const Write& write, const NamedValu
 // Way::kByValue.
 Task<Counts> ChangeByValue(const WriteContext& context, Write write, const NamedValue& value) {
   std::optional<Counts> counts;
+  if (MayBeOlderThanIndex(context, *value.index)) {
+    counts = co_await RepeatIfRecorded(context, write);
+    if (counts) co_return *std::move(counts);
+  }
   if (KeepsValue(context, write, value)) counts = co_await ChangeHolder(context, write, value);
   if (!counts) {
     write.value.reset();
     co_return co_await ChangeOne(context, write);
   }
   if (!IsMiss(*counts)) co_return *std::move(counts);
-  if (MayBeOlderThanIndex(context, *value.index)) {
-    counts = co_await RepeatIfRecorded(context, write);
-    if (counts) co_return *std::move(counts);
-  }
+
   if (!write.statement.upsert()) co_return v1::RetryRecord();
   if (context.in_transaction()) co_return co_await InsertUpserted(context, write);
   co_return co_await ChangeUnrecorded(context, write);

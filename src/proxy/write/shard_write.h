@@ -20,6 +20,7 @@ struct WriteContext : StatementContext {
   std::string_view session;  // of their RetryIds; empty: they have none
   v1::Durability durable = v1::MAJORITY;
   bool is_repeatable = false;    // as in WriteRouting
+  Revision sent_after{};         // as in WriteList
   std::string_view needed_name;  // set: a change of all matches ends when the collection gets another one
 
   bool in_transaction() const { return caller != nullptr && caller->attachment() != nullptr; }

@@ -35,6 +35,7 @@ struct WriteList {
   v1::DocumentFormat format = v1::BSON;
   std::vector<ListedStatement> statements;
   std::optional<v1::RetryId> retry;  // of the first statement; nullopt: the client does not repeat the write
+  Revision sent_after{};             // the client has made its first attempt after routes of this revision existed
   v1::Durability durable = v1::MAJORITY;
   uint64_t writer = 0;          // see v1::WriteGate
   bool ordered = true;          // nothing is done after an error
