@@ -1,7 +1,7 @@
 #include "mongo/arguments.h"
 
 #include "document/extended_json.h"
-#include "mongo/wire.h"
+#include "mongo/protocol/wire.h"
 
 namespace terrane::mongo {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/container/inlined_vector.h"
-#include "mongo/errors.h"
+#include "mongo/protocol/errors.h"
 
 namespace terrane::mongo {
 

@@ -7,9 +7,9 @@
 #include "common/collection_name.h"
 #include "common/polling.h"
 #include "common/utf8.h"
-#include "mongo/cluster_time.h"
-#include "mongo/collection_kinds.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "mongo/concerns.h"
+#include "mongo/protocol/cluster_time.h"
 #include "rpc/scram.h"
 
 namespace terrane::mongo {

@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "mongo/arguments.h"
+#include "mongo/protocol/wire.h"
 #include "mongo/shared.h"
 #include "mongo/task.h"
-#include "mongo/wire.h"
 
 namespace terrane::mongo {
 

@@ -6,41 +6,41 @@
 
 namespace terrane::mongo {
 
-// read_commands.cc
+// read/read_commands.cc
 Task Find(Command& command);
 Task GetMore(Command& command);
 absl::Status KillCursors(Command& command);
 Task Count(Command& command);
 Task Distinct(Command& command);
 
-// aggregate_command.cc, explain_command.cc
+// read/aggregate_command.cc, read/explain_command.cc
 Task Aggregate(Command& command);
 Task Explain(Command& command);
 
-// write_commands.cc
+// write/write_commands.cc
 Task Insert(Command& command);
 Task Update(Command& command);
 Task Delete(Command& command);
 Task FindAndModify(Command& command);
 
-// bulk_write_command.cc
+// write/bulk_write_command.cc
 Task BulkWrite(Command& command);
 Task ApplyOps(Command& command);
 
-// collection_commands.cc
+// catalog/collection_commands.cc
 Task Drop(Command& command);
 Task DropDatabase(Command& command);
 Task RenameCollection(Command& command);
 Task ListCollections(Command& command);
 
-// index_commands.cc
+// catalog/index_commands.cc
 Task CreateIndexes(Command& command);
 Task ListIndexes(Command& command);
 Task DropIndexes(Command& command);
 // For command.collection, which exists. Ends when the index is ready, and leaves the answer as it is.
 Task BuildIndex(Command& command, const v1::Index& index);
 
-// size_commands.cc
+// catalog/size_commands.cc
 Task ListDatabases(Command& command);
 Task DbStats(Command& command);
 Task CollStats(Command& command);
@@ -86,21 +86,21 @@ Task BalancerCollectionStatus(Command& command);
 Task AnalyzeShardKey(Command& command);
 Task SplitVector(Command& command);
 
-// session_commands.cc
+// session/session_commands.cc
 absl::Status WhatsMyUri(Command& command);
 absl::Status StartSession(Command& command);
 absl::Status EndSessions(Command& command);
 absl::Status KillSessions(Command& command);
 absl::Status KillAllSessions(Command& command);
 
-// login_commands.cc
+// users/login_commands.cc
 absl::Status SaslStart(Command& command);
 absl::Status SaslContinue(Command& command);
 absl::Status Authenticate(Command& command);
 absl::Status Logout(Command& command);
 absl::Status ConnectionStatus(Command& command);
 
-// user_commands.cc
+// users/user_commands.cc
 Task CreateUser(Command& command);
 Task UpdateUser(Command& command);
 Task GrantRolesToUser(Command& command);
@@ -110,7 +110,7 @@ Task UsersInfo(Command& command);
 // The field `roles`. Mistakes go to the arguments.
 access::Roles ReadRoles(Command& command);
 
-// role_commands.cc
+// users/role_commands.cc
 Task CreateRole(Command& command);
 Task UpdateRole(Command& command);
 Task DropRole(Command& command);
@@ -119,25 +119,25 @@ Task GrantToRole(Command& command);
 Task RevokeFromRole(Command& command);
 Task RolesInfo(Command& command);
 
-// merge_users_command.cc
+// users/merge_users_command.cc
 Task MergeUsersAndRoles(Command& command);
 
-// profile_command.cc
+// monitoring/profile_command.cc
 absl::Status Profile(Command& command);
 
-// operation_commands.cc
+// monitoring/operation_commands.cc
 absl::Status CurrentOp(Command& command);
 Task KillOp(Command& command);
 // The requests that run at this proxy, as far as the command's user may see them.
 Documents RunningOperations(const Command& command);
 
-// transaction_commands.cc
+// session/transaction_commands.cc
 // Runs a command with `autocommit: false` when it is its turn in its transaction.
 Task RunInTransaction(Command& command, const std::function<Task()>& statement);
 Task CommitTransaction(Command& command);
 Task AbortTransaction(Command& command);
 
-// server_commands.cc
+// monitoring/server_commands.cc
 absl::Status BuildInfo(Command& command);
 absl::Status HostInfo(Command& command);
 absl::Status ServerStatus(Command& command);
@@ -147,15 +147,15 @@ absl::Status GetLog(Command& command);
 absl::Status GetCmdLineOpts(Command& command);
 absl::Status ListCommands(Command& command);
 
-// option_commands.cc
+// catalog/option_commands.cc
 Task Create(Command& command);
 Task CollMod(Command& command);
 
-// scan_commands.cc
+// catalog/scan_commands.cc
 Task Validate(Command& command);
 Task DataSize(Command& command);
 
-// hello_command.cc
+// server/hello_command.cc
 Task Hello(Command& command);
 absl::Status ReplSetGetStatus(Command& command);
 

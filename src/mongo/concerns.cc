@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "mongo/arguments.h"
-#include "mongo/cluster_time.h"
+#include "mongo/protocol/cluster_time.h"
 
 namespace terrane::mongo {
 

@@ -3,180 +3,14 @@
 #include <algorithm>
 
 #include "document/pipeline_target.h"
+#include "mongo/command_table.h"
 #include "mongo/commands.h"
-#include "mongo/file_md5_command.h"
 #include "mongo/rights.h"
 #include "mongo/variables.h"
-#include "mongo/write_concern.h"
+#include "mongo/write/write_concern.h"
 
 namespace terrane::mongo {
 namespace {
-
-namespace action = access::action;
-
-constexpr unsigned kStable = 1;      // part of version 1 of MongoDB's stable API
-constexpr unsigned kReads = 2;       // changes nothing, so it can end when its client has gone
-constexpr unsigned kRetryable = 4;   // may have a txnNumber
-constexpr unsigned kSequences = 8;   // may have documents beside it
-constexpr unsigned kStatement = 16;  // may be a statement of a transaction
-constexpr unsigned kSnapshot = 32;   // may read at a snapshot outside of a transaction
-
-struct KnownCommand {
-  std::string_view name;
-  Task (*run)(Command&);
-  Right right;
-  unsigned traits = 0;
-  Kind kind = Kind::kCommand;
-};
-
-template <absl::Status (*function)(Command&)>
-Task AtOnce(Command& command) {
-  co_return function(command);
-}
-
-Task Acknowledge(Command&) {
-  co_return absl::OkStatus();
-}
-
-// The most frequent ones come first.
-constexpr KnownCommand kKnownCommands[] = {
-    {"find", Find, ReadsData(), kStable | kReads | kStatement | kSnapshot, Kind::kQuery},
-    {"insert", Insert, WritesData(action::kInsert), kStable | kRetryable | kSequences | kStatement, Kind::kInsert},
-    {"update", Update, WritesData(action::kUpdate), kStable | kRetryable | kSequences | kStatement, Kind::kUpdate},
-    {"delete", Delete, WritesData(action::kRemove), kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
-    {"getMore", GetMore, ReadsData(Right::Scope::kCursor), kStable | kReads | kStatement, Kind::kGetMore},
-    {"findAndModify", FindAndModify, WritesData(action::kUpdate | action::kRemove), kStable | kRetryable | kStatement},
-    {"bulkWrite", BulkWrite, WritesData(0), kStable | kRetryable | kSequences | kStatement},
-    {"commitTransaction", CommitTransaction, kUser, kStable},
-    {"abortTransaction", AbortTransaction, kUser, kStable},
-    {"aggregate", Aggregate, ReadsData(Right::Scope::kPipeline), kStable | kReads | kStatement | kSnapshot},
-    {"count", Count, ReadsData(), kStable | kReads},
-    {"distinct", Distinct, ReadsData(), kReads | kStatement | kSnapshot},
-    {"explain", Explain, ReadsData(Right::Scope::kExplained), kStable | kReads},
-    {"killCursors", AtOnce<KillCursors>, kUser, kStable | kStatement},
-    {"hello", Hello, kEveryone, kStable | kStatement},
-    {"isMaster", Hello, kEveryone, kStable | kStatement},
-    {"ping", Acknowledge, kEveryone, kStable},
-    {"create", Create, OnCollection(action::kCreateCollection | action::kInsert), kStable | kStatement},
-    {"drop", Drop, OnCollection(action::kDropCollection), kStable},
-    {"dropDatabase", DropDatabase, OnDatabase(action::kDropDatabase), kStable},
-    {"renameCollection", RenameCollection, OnNamed(action::kRenameCollection | action::kDropCollection)},
-    {"listCollections", ListCollections, kUser, kStable},
-    {"listDatabases", ListDatabases, kUser, kStable},
-    {"createIndexes", CreateIndexes, OnCollection(action::kCreateIndex), kStable | kStatement},
-    {"listIndexes", ListIndexes, OnCollection(action::kListIndexes), kStable},
-    {"dropIndexes", DropIndexes, OnCollection(action::kDropIndex), kStable},
-    {"applyOps", ApplyOps, kUser},
-    {"dbStats", DbStats, OnDatabase(action::kDbStats)},
-    {"collStats", CollStats, OnCollection(action::kCollStats)},
-    {"compact", Compact, OnCollection(action::kCompact)},
-    {"collMod", CollMod, OnCollection(action::kCollMod), kStable},
-    {"validate", Validate, OnCollection(action::kValidate), kReads},
-    {"dataSize", DataSize, OnNamed(action::kFind), kReads},
-    {"filemd5", FileMd5, kUser, kReads},  // it checks the right to read the chunks
-    {"enableSharding", EnableSharding, OnNamed(action::kEnableSharding)},
-    {"shardCollection", ShardCollection, OnNamed(action::kEnableSharding)},
-    {"reshardCollection", ReshardCollection, OnNamed(action::kReshardCollection)},
-    {"abortReshardCollection", AbortReshardCollection, OnNamed(action::kReshardCollection)},
-    {"split", Split, OnNamed(action::kSplitChunk)},
-    {"moveChunk", MoveChunk, OnNamed(action::kMoveChunk)},
-    {"moveCollection", MoveCollection, OnNamed(action::kMoveCollection)},
-    {"abortMoveCollection", AbortMoveOrUnshard, OnNamed(action::kMoveCollection)},
-    {"unshardCollection", UnshardCollection, OnNamed(action::kUnshardCollection)},
-    {"abortUnshardCollection", AbortMoveOrUnshard, OnNamed(action::kUnshardCollection)},
-    {"refineCollectionShardKey", RefineCollectionShardKey, OnNamed(action::kRefineShardKey)},
-    {"analyzeShardKey", AnalyzeShardKey, OnNamed(action::kAnalyzeShardKey), kReads},
-    {"splitVector", SplitVector, OnNamed(action::kSplitVector), kReads},
-    {"moveRange", MoveRange, OnNamed(action::kMoveChunk)},
-    {"movePrimary", MovePrimary, OnNamed(action::kMoveChunk)},
-    {"mergeChunks", MergeChunks, OnNamed(action::kSplitChunk)},
-    {"mergeAllChunksOnShard", MergeAllChunksOnShard, OnNamed(action::kSplitChunk)},
-    {"clearJumboFlag", ClearJumboFlag, OnNamed(action::kClearJumboFlag)},
-    {"configureCollectionBalancing", ConfigureCollectionBalancing, OnNamed(action::kMoveChunk)},
-    {"balancerCollectionStatus", BalancerCollectionStatus, OnNamed(action::kEnableSharding)},
-    {"addShardToZone", ChangeZonesOfShard, OnCluster(action::kEnableSharding)},
-    {"removeShardFromZone", ChangeZonesOfShard, OnCluster(action::kEnableSharding)},
-    {"updateZoneKeyRange", UpdateZoneKeyRange, OnCluster(action::kEnableSharding)},
-    {"addShard", AddShard, OnCluster(action::kAddShard)},
-    {"removeShard", RemoveShard, OnCluster(action::kRemoveShard)},
-    {"listShards", ListShards, OnCluster(action::kListShards)},
-    {"balancerStatus", BalancerStatus, OnCluster(action::kServerStatus | action::kListShards)},
-    {"balancerStart", SwitchBalancer, OnCluster(action::kSetSetting)},
-    {"balancerStop", SwitchBalancer, OnCluster(action::kSetSetting)},
-    {"startSession", AtOnce<StartSession>, kUser},
-    {"refreshSessions", Acknowledge, kUser, kStable},  // a session that has expired begins again with its next command
-    {"endSessions", AtOnce<EndSessions>, kEveryone, kStable},
-    {"killSessions", AtOnce<KillSessions>, kUser},
-    {"killAllSessions", AtOnce<KillAllSessions>, OnCluster(action::kKillAnySession)},
-    {"connectionStatus", AtOnce<ConnectionStatus>, kEveryone},
-    {"usersInfo", UsersInfo, kUser},
-    {"whatsmyuri", AtOnce<WhatsMyUri>, kEveryone},
-    {"buildInfo", AtOnce<BuildInfo>, kEveryone},
-    {"hostInfo", AtOnce<HostInfo>, OnCluster(action::kHostInfo)},
-    {"serverStatus", AtOnce<ServerStatus>, OnCluster(action::kServerStatus)},
-    {"replSetGetStatus", AtOnce<ReplSetGetStatus>, OnCluster(action::kReplSetGetStatus)},
-    {"getParameter", AtOnce<GetParameter>, kUser},
-    {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser},
-    {"getLog", AtOnce<GetLog>, kUser},
-    {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, OnCluster(action::kGetCmdLineOpts)},
-    {"listCommands", AtOnce<ListCommands>, kUser},
-    {"saslStart", AtOnce<SaslStart>, kLogsIn, kStable},
-    {"saslContinue", AtOnce<SaslContinue>, kLogsIn, kStable},
-    {"authenticate", AtOnce<Authenticate>, kLogsIn, kStable},
-    {"logout", AtOnce<Logout>, kEveryone},
-    // CallAdmin checks what these change.
-    {"createUser", CreateUser, kUser},
-    {"updateUser", UpdateUser, kUser},
-    {"grantRolesToUser", GrantRolesToUser, kUser},
-    {"revokeRolesFromUser", RevokeRolesFromUser, kUser},
-    {"dropUser", DropUser, kUser},
-    {"createRole", CreateRole, kUser},
-    {"updateRole", UpdateRole, kUser},
-    {"dropRole", DropRole, kUser},
-    {"grantPrivilegesToRole", GrantToRole, kUser},
-    {"grantRolesToRole", GrantToRole, kUser},
-    {"revokePrivilegesFromRole", RevokeFromRole, kUser},
-    {"revokeRolesFromRole", RevokeFromRole, kUser},
-    {"dropAllRolesFromDatabase", DropAllRoles, OnDatabase(action::kDropRole)},
-    {"rolesInfo", RolesInfo, kUser},
-    {"_mergeAuthzCollections", MergeUsersAndRoles, OnCluster(action::kCreateUser)},
-    {"profile", AtOnce<Profile>, OnDatabase(action::kEnableProfiler | action::kInprog)},
-    {"currentOp", AtOnce<CurrentOp>, kUser},
-    {"killOp", KillOp, kUser},
-};
-
-constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
-    {"ismaster", "isMaster"},   {"buildinfo", "buildInfo"},         {"dbstats", "dbStats"},
-    {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
-
-// MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {"commitReshardCollection",
-                                                 "configureQueryAnalyzer",
-                                                 "convertToCapped",
-                                                 "createSearchIndexes",
-                                                 "dbHash",
-                                                 "fsync",
-                                                 "mapReduce",
-                                                 "setAllowMigrations",
-                                                 "setParameter",
-                                                 "top"};
-
-const KnownCommand* LookUp(std::string_view name) {
-  for (const KnownCommand& known : kKnownCommands) {
-    if (known.name == name) return &known;
-  }
-  for (const auto& [old, usual] : kOldSpellings) {
-    if (old == name) return LookUp(usual);
-  }
-  return nullptr;
-}
-
-absl::Status Unknown(std::string_view name) {
-  if (std::find(std::begin(kMissingCommands), std::end(kMissingCommands), name) != std::end(kMissingCommands)) {
-    return Error(Code::kCommandNotSupported, "command ", name, " is not supported");
-  }
-  return Error(Code::kCommandNotFound, "no such command: '", name, "'");
-}
 
 absl::Status Admit(Command& command, const KnownCommand* known) {
   TERRANE_RETURN_IF_ERROR(command.request.problem);
@@ -285,12 +119,6 @@ Task Dispatch(Command& command) {
   const bool needs_users = need || (known != nullptr && known->right.needs_users);
   if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
   return EnterAndRun(command, known, need);
-}
-
-std::vector<std::string_view> CommandNames() {
-  std::vector<std::string_view> names;
-  for (const KnownCommand& known : kKnownCommands) names.push_back(known.name);
-  return names;
 }
 
 }  // namespace terrane::mongo

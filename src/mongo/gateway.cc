@@ -9,8 +9,8 @@
 #include "common/endpoint.h"
 #include "frames/server.h"
 #include "frames/sockets.h"
-#include "mongo/connection.h"
 #include "mongo/dispatch.h"
+#include "mongo/protocol/connection.h"
 #include "proxy/server/isolation_watch.h"
 
 namespace terrane::mongo {

@@ -1,6 +1,6 @@
 #include "mongo/rights.h"
 
-#include "mongo/profiler.h"
+#include "mongo/monitoring/profiler.h"
 
 namespace terrane::mongo {
 namespace {

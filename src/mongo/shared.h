@@ -14,11 +14,11 @@
 #include "common/machine_memory.h"
 #include "common/timer.h"
 #include "document/object_id.h"
-#include "mongo/cursors.h"
-#include "mongo/profiler.h"
-#include "mongo/sessions.h"
+#include "mongo/monitoring/profiler.h"
+#include "mongo/read/cursors.h"
+#include "mongo/server/topology.h"
+#include "mongo/session/sessions.h"
 #include "mongo/task.h"
-#include "mongo/topology.h"
 #include "proxy/server/entrance.h"
 
 namespace terrane::mongo {

@@ -1,6 +1,6 @@
 #include "mongo/variables.h"
 
-#include "mongo/local_pipeline.h"
+#include "mongo/read/local_pipeline.h"
 
 namespace terrane::mongo {
 

@@ -1,8 +1,8 @@
-#include "mongo/cursors.h"
+#include "mongo/read/cursors.h"
 
 #include <gtest/gtest.h>
 
-#include "mongo/errors.h"
+#include "mongo/protocol/errors.h"
 #include "wire_client.h"
 
 namespace terrane::mongo {

@@ -1,8 +1,8 @@
-#include "mongo/error_table.h"
+#include "mongo/protocol/error_table.h"
 
 #include <gtest/gtest.h>
 
-#include "mongo/errors.h"
+#include "mongo/protocol/errors.h"
 #include "rpc/status.h"
 
 namespace terrane::mongo {

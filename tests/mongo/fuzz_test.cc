@@ -3,8 +3,8 @@
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
 #include "gateway_fixture.h"
-#include "mongo/compression.h"
 #include "mongo/dispatch.h"
+#include "mongo/protocol/compression.h"
 
 namespace terrane::mongo {
 namespace {

@@ -1,8 +1,8 @@
 // The pure translations between what drivers send and what the proxy takes.
 #include <gtest/gtest.h>
 
-#include "mongo/chunk_bounds.h"
 #include "mongo/concerns.h"
+#include "mongo/sharding/chunk_bounds.h"
 #include "mongo/variables.h"
 #include "wire_client.h"
 

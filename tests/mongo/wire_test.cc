@@ -1,9 +1,9 @@
-#include "mongo/wire.h"
+#include "mongo/protocol/wire.h"
 
 #include <gtest/gtest.h>
 
 #include "common/crc32c.h"
-#include "mongo/errors.h"
+#include "mongo/protocol/errors.h"
 #include "wire_client.h"
 
 namespace terrane::mongo {

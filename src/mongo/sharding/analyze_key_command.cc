@@ -4,12 +4,12 @@
 
 #include "absl/strings/match.h"
 #include "mongo/admin.h"
+#include "mongo/catalog/index_specs.h"
+#include "mongo/catalog/sizes.h"
 #include "mongo/commands.h"
-#include "mongo/index_specs.h"
 #include "mongo/sharding/key_index.h"
 #include "mongo/sharding/key_values.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sizes.h"
 #include "terrane/v1/workload.pb.h"
 
 namespace terrane::mongo {

@@ -3,9 +3,9 @@
 #include <set>
 
 #include "mongo/admin.h"
-#include "mongo/chunk_bounds.h"
+#include "mongo/catalog/index_specs.h"
 #include "mongo/commands.h"
-#include "mongo/index_specs.h"
+#include "mongo/sharding/chunk_bounds.h"
 #include "mongo/sharding/layout.h"
 #include "mongo/sharding/shared_steps.h"
 #include "terrane/v1/placement.pb.h"

@@ -4,9 +4,9 @@
 
 #include "document/update/update_request.h"
 #include "mongo/admin.h"
-#include "mongo/config_collections.h"
-#include "mongo/local_pipeline.h"
+#include "mongo/read/local_pipeline.h"
 #include "mongo/sharding/balancer_documents.h"
+#include "mongo/sharding/config_collections.h"
 #include "mongo/sharding/layout.h"
 
 namespace terrane::mongo {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "mongo/command.h"
-#include "mongo/write_statements.h"
-#include "mongo/write_tally.h"
+#include "mongo/write/write_statements.h"
+#include "mongo/write/write_tally.h"
 
 namespace terrane::mongo {
 

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "mongo/admin.h"
-#include "mongo/collection_kinds.h"
+#include "mongo/catalog/collection_kinds.h"
+#include "mongo/catalog/id_index.h"
+#include "mongo/catalog/index_specs.h"
 #include "mongo/commands.h"
-#include "mongo/id_index.h"
-#include "mongo/index_specs.h"
 #include "mongo/sharding/key_index.h"
 #include "mongo/sharding/layout.h"
 #include "mongo/sharding/shared_steps.h"

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "mongo/index_specs.h"
+#include "mongo/catalog/index_specs.h"
 
 namespace terrane::mongo {
 

@@ -1,7 +1,7 @@
 #include "mongo/sharding/key_values.h"
 
 #include "mongo/collations.h"
-#include "mongo/reading.h"
+#include "mongo/read/reading.h"
 
 namespace terrane::mongo {
 

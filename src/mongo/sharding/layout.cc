@@ -1,8 +1,8 @@
 #include "mongo/sharding/layout.h"
 
 #include "mongo/admin.h"
-#include "mongo/chunk_bounds.h"
-#include "mongo/collection_kinds.h"
+#include "mongo/catalog/collection_kinds.h"
+#include "mongo/sharding/chunk_bounds.h"
 #include "rpc/status.h"
 #include "terrane/v1/placement.pb.h"
 

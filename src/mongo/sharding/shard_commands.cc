@@ -4,7 +4,7 @@
 #include "absl/strings/str_split.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
-#include "mongo/config_collections.h"
+#include "mongo/sharding/config_collections.h"
 #include "mongo/sharding/layout.h"
 #include "mongo/sharding/zones.h"
 #include "terrane/v1/placement.pb.h"

@@ -1,7 +1,7 @@
 #include "mongo/sharding/shared_steps.h"
 
 #include "mongo/admin.h"
-#include "mongo/collection_kinds.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "terrane/v1/placement.pb.h"
 
 namespace terrane::mongo {

@@ -2,10 +2,10 @@
 #include <algorithm>
 
 #include "document/key_encoding.h"
+#include "mongo/catalog/sizes.h"
 #include "mongo/commands.h"
 #include "mongo/sharding/key_values.h"
 #include "mongo/sharding/layout.h"
-#include "mongo/sizes.h"
 
 namespace terrane::mongo {
 namespace {

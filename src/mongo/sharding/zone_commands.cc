@@ -1,6 +1,6 @@
 // addShardToZone, removeShardFromZone and updateZoneKeyRange.
 #include "mongo/admin.h"
-#include "mongo/collection_kinds.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/sharding/layout.h"
 #include "mongo/sharding/shared_steps.h"

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "document/extended_json.h"
-#include "mongo/chunk_bounds.h"
+#include "mongo/sharding/chunk_bounds.h"
 #include "mongo/sharding/layout.h"
 #include "routing/range_proto.h"
 

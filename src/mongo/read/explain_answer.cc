@@ -1,0 +1,111 @@
+#include "mongo/read/explain_answer.h"
+
+#include <algorithm>
+
+namespace terrane::mongo {
+namespace {
+
+struct StageWork {
+  StageWork& Add(const v1::PlanStage& stage) {
+    entries += stage.entries();
+    documents += stage.documents();
+    for (const v1::PlanStage& input : stage.inputs()) Add(input);
+    return *this;
+  }
+  Builder Describe(int64_t returned) const {
+    return Object("nReturned", Narrow(returned))
+        .Append("totalKeysExamined", Narrow(entries))
+        .Append("totalDocsExamined", Narrow(documents));
+  }
+  int64_t entries = 0;
+  int64_t documents = 0;
+};
+
+Builder StageOf(const v1::PlanStage& stage, bool with_work) {
+  Builder out = Object("stage", stage.name());
+  if (!stage.index().empty()) out.Append("indexName", stage.index()).Append("isMultiKey", stage.arrays());
+  if (!stage.key().empty()) out.AppendDocument(stage.name() == "SORT" ? "sortPattern" : "keyPattern", stage.key());
+  if (stage.name().ends_with("SCAN")) out.Append("direction", stage.backward() ? "backward" : "forward");
+  Builder bounds;
+  for (const v1::PlanStage::Bounds& field : stage.bounds()) {
+    ArrayBuilder intervals;
+    for (const std::string& interval : field.intervals()) intervals.Add(interval);
+    bounds.Append(field.field(), intervals);
+  }
+  if (!stage.bounds().empty()) out.Append("indexBounds", bounds);
+  if (with_work) {
+    out.Append("nReturned", Narrow(stage.returned()));
+    if (!stage.index().empty()) out.Append("keysExamined", Narrow(stage.entries()));
+    if (stage.index().empty() && (stage.inputs().empty() || stage.name() == "FETCH"))
+      out.Append("docsExamined", Narrow(stage.documents()));
+  }
+  if (stage.inputs_size() == 1) return out.Append("inputStage", StageOf(stage.inputs(0), with_work));
+  ArrayBuilder inputs;
+  for (const v1::PlanStage& input : stage.inputs()) inputs.Add(StageOf(input, with_work));
+  if (inputs.size() > 0) out.Append("inputStages", inputs);
+  return out;
+}
+
+// Each copy and each page chooses for itself.
+v1::PlanStage WinningPlanOf(const v1::ShardPlans& shard) {
+  if (shard.chosen_size() == 1) return shard.chosen(0);
+  v1::PlanStage all;
+  all.set_name(shard.chosen().empty() ? "EOF" : "OR");
+  *all.mutable_inputs() = shard.chosen();
+  for (const v1::PlanStage& one : shard.chosen()) all.set_returned(all.returned() + one.returned());
+  return all;
+}
+
+Builder TopStageOf(const v1::ExplainResponse& plans) {
+  Builder top = Object("stage", plans.shards().empty()     ? "EOF"
+                                : plans.shards_size() == 1 ? "SINGLE_SHARD"
+                                                           : "SHARD_MERGE");
+  ArrayBuilder stages;
+  for (const std::string& name : plans.merge()) stages.Add(name);
+  if (stages.size() > 0) top.Append("proxyStages", stages);
+  return top;
+}
+
+}  // namespace
+
+Builder QueryPlannerOf(const ExplainedRun& run) {
+  const Builder query = Object("namespace", run.collection)
+                            .AppendDocument("parsedQuery", run.filter.empty() ? kEmptyDocument : run.filter);
+  ArrayBuilder shards;
+  for (const v1::ShardPlans& shard : run.plans.shards()) {
+    ArrayBuilder rejected;
+    for (const v1::PlanStage& plan : shard.rejected()) rejected.Add(StageOf(plan, false));
+    shards.Add(Builder(query)
+                   .Append("shardName", shard.shard())
+                   .Append("winningPlan", StageOf(WinningPlanOf(shard), false))
+                   .Append("rejectedPlans", rejected));
+  }
+  return Builder(query)
+      .Append("mongosPlannerVersion", 1)
+      .Append("winningPlan", TopStageOf(run.plans).Append("shards", shards))
+      .Append("rejectedPlans", ArrayBuilder());
+}
+
+Builder ExecutionStatsOf(const ExplainedRun& run, bool with_rejected) {
+  const auto work_of = [](const v1::PlanStage& plan) {
+    return StageWork().Add(plan).Describe(plan.returned()).Append("executionStages", StageOf(plan, true));
+  };
+  StageWork total;
+  ArrayBuilder shards, trials;
+  for (const v1::ShardPlans& shard : run.plans.shards()) {
+    const v1::PlanStage winner = WinningPlanOf(shard);
+    total.Add(winner);
+    shards.Add(work_of(winner).Append("shardName", shard.shard()).Append("executionSuccess", true));
+    ArrayBuilder rejected;
+    for (const v1::PlanStage& plan : shard.rejected()) rejected.Add(work_of(plan));
+    trials.Add(Object("shardName", shard.shard()).Append("allPlans", rejected));
+  }
+  Builder top = TopStageOf(run.plans).Append("nReturned", Narrow(run.plans.matches()));
+  top.Append("executionTimeMillis", Narrow(run.milliseconds)).Append("shards", shards);
+  Builder stats = total.Describe(run.plans.matches()).Append("executionSuccess", true);
+  stats.Append("executionTimeMillis", Narrow(run.milliseconds)).Append("executionStages", top);
+  if (with_rejected) stats.Append("allPlansExecution", trials);
+  return stats;
+}
+
+}  // namespace terrane::mongo

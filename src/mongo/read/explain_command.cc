@@ -1,0 +1,113 @@
+// explain: how the shards search for the documents of a command. It changes nothing.
+#include "mongo/collations.h"
+#include "mongo/commands.h"
+#include "mongo/read/explain_answer.h"
+#include "mongo/read/find_options.h"
+#include "mongo/read/local_pipeline.h"
+#include "mongo/variables.h"
+#include "proxy/pipeline/distinct_pipeline.h"
+#include "query/needs.h"
+
+namespace terrane::mongo {
+namespace {
+
+// A write is explained as the find for its documents.
+absl::Status ReadExplainedFind(const Command& command, std::string_view name, Arguments& explained,
+                               Variables& variables, v1::FindRequest* find) {
+  const auto read = [&](Arguments& from, std::string_view filter) {
+    find->set_filter(ReadCollation(from).InFilter(variables.InFilter(from.Document(filter))));
+    find->set_sort(ReadSort(from));
+    *find->mutable_search() = ReadSearchOptions(command, from);
+  };
+  if (name == "find") {
+    read(explained, "filter");
+    ReadFindOptions(command, explained, find);
+    find->set_projection(variables.InProjection(explained.Document("projection")));
+  } else if (name == "findAndModify" || name == "findandmodify") {
+    read(explained, "query");
+    find->set_limit(1);
+  } else if (name == "update" || name == "delete") {
+    const std::vector<std::string_view> statements = explained.DocumentList(name == "update" ? "updates" : "deletes");
+    if (statements.size() != 1) return Error(Code::kInvalidLength, "explained write batches must be of size 1");
+    Arguments statement(name, statements.front());
+    read(statement, "q");
+    find->set_limit(name == "delete" ? statement.Count("limit").value_or(0) : statement.Flag("multi") ? 0 : 1);
+    if (find->limit() == 0) find->mutable_search()->clear_in_index_order();
+    explained.Fail(statement.status());
+  } else {
+    return Error(Code::kCommandNotSupported, "cannot explain the command '", name, "'");
+  }
+  return explained.status();
+}
+
+// Returns the filter.
+absl::StatusOr<std::string> ReadExplained(const Command& command, std::string_view name, Arguments& explained,
+                                          v1::ExplainRequest* request) {
+  Variables variables(command.variables, &explained);
+  if (name != "aggregate" && name != "count" && name != "distinct") {
+    TERRANE_RETURN_IF_ERROR(ReadExplainedFind(command, name, explained, variables, request->mutable_find()));
+    return request->find().filter();
+  }
+  v1::AggregateRequest& aggregate = *request->mutable_aggregate();
+  *aggregate.mutable_search() = ReadSearchOptions(command, explained);
+  aggregate.set_allow_disk_use(true);
+  std::string stages;
+  if (name == "aggregate") {
+    stages = variables.InPipeline(explained.Array("pipeline"));
+  } else if (name == "count") {
+    v1::FindRequest find;
+    find.set_filter(variables.InFilter(explained.Document("query")));
+    ReadCountOptions(explained, &find);
+    stages = StagesOfCount(find);
+  } else {
+    aggregate.mutable_search()->set_distinct(std::string(explained.Text("key")));
+    TERRANE_ASSIGN_OR_RETURN(stages, proxy::DistinctPipeline(explained.Text("key"), explained.Document("query")));
+  }
+  aggregate.set_pipeline(WithCollation(ReadCollation(explained), stages));
+  TERRANE_RETURN_IF_ERROR(explained.status());
+  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline,
+                           query::Pipeline::Parse(stages, Clock::System()->Wall().count()));
+  return query::FirstMatchesOf(pipeline).filter;
+}
+
+}  // namespace
+
+Task Explain(Command& command) {
+  // An aggregate can ask for this with an option.
+  const std::string_view inner =
+      command.name == "explain" ? command.arguments.Document("explain") : command.request.command;
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.status());
+  const Field first = FirstField(inner);
+  if (first.value.type() != Type::kString)
+    co_return Error(Code::kBadValue, "explain needs a command with the name of a collection");
+  command.collection = StrCat(command.request.database, ".", first.value.AsString());
+  const std::string_view verbosity = command.arguments.Text("verbosity");
+  if (!verbosity.empty() && verbosity != "queryPlanner" && verbosity != "executionStats" &&
+      verbosity != "allPlansExecution") {
+    co_return Error(Code::kBadValue, "verbosity is '", verbosity,
+                    "'; expected queryPlanner, executionStats or allPlansExecution");
+  }
+  Arguments explained(first.name, inner);
+  v1::ExplainRequest request;
+  request.set_collection(command.collection);
+  *request.mutable_read() = command.read;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ComputeVariables(command, explained.Document("let")));
+  const absl::StatusOr<std::string> filter = ReadExplained(command, first.name, explained, &request);
+  if (!filter.ok()) co_return filter.status();
+  TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
+  if (request.has_find()) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForHint(command, request.mutable_find()));
+    TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, request.mutable_find()->mutable_sort()));
+  }
+  ExplainedRun run{command.collection, *filter};
+  const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run.plans);
+  if (!status.ok() && !IsMissingCollection(status)) co_return status;
+  run.milliseconds = (Clock::System()->Now() - command.began) / std::chrono::milliseconds(1);
+  command.reply.Append("explainVersion", "1").Append("queryPlanner", QueryPlannerOf(run));
+  if (verbosity != "queryPlanner")
+    command.reply.Append("executionStats", ExecutionStatsOf(run, verbosity != "executionStats"));
+  command.reply.AppendDocument("command", inner);
+  co_return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,72 @@
+#include "mongo/server/topology.h"
+
+namespace terrane::mongo {
+
+void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address) {
+  set_name_ = name;
+  state_.set.add_hosts(address);
+  state_.set.set_me(address);
+  heartbeats_ = std::thread([this, admin, address] { SendHeartbeats(admin, address); });
+}
+
+void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& address) {
+  constexpr std::chrono::milliseconds kPause(500);
+  v1::ReplicaSetHeartbeatRequest request;
+  request.set_name(set_name_);
+  request.set_address(address);
+  while (true) {
+    v1::ReplicaSetView view;
+    const absl::Status status = admin->Run(frames::Call(Clock::System()->Now() + kPause), "", request, &view);
+    if (request.leaves()) return;
+    if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString()) {
+      std::unique_lock lock(mutex_);
+      state_.set = *request.mutable_known() = view;
+      Changed(std::move(lock));
+    }
+    std::unique_lock lock(mutex_);
+    request.set_leaves(stopped_.wait_for(lock, kPause, [this] { return state_.stops; }));
+  }
+}
+
+void Topology::SetCutOff(bool is_cut_off) {
+  std::unique_lock lock(mutex_);
+  state_.is_cut_off = is_cut_off;
+  Changed(std::move(lock));
+}
+
+void Topology::Stop() {
+  std::unique_lock lock(mutex_);
+  state_.stops = true;
+  Changed(std::move(lock));
+  stopped_.notify_all();
+  if (heartbeats_.joinable()) heartbeats_.join();
+}
+
+void Topology::Changed(std::unique_lock<std::mutex> lock) {
+  ++state_.counter;
+  const std::map<int32_t, frames::Done> waiting = std::exchange(waiting_, {});
+  lock.unlock();
+  for (const auto& [connection, done] : waiting) done(absl::OkStatus());
+}
+
+Topology::State Topology::Get() {
+  std::lock_guard lock(mutex_);
+  return state_;
+}
+
+void Topology::Await(int32_t connection, int64_t counter, frames::Done done) {
+  if (std::lock_guard lock(mutex_); counter == state_.counter && !state_.stops) {
+    waiting_[connection] = std::move(done);
+    return;
+  }
+  done(absl::OkStatus());
+}
+
+void Topology::Wake(int32_t connection) {
+  std::unique_lock lock(mutex_);
+  const auto waiting = waiting_.extract(connection);
+  lock.unlock();
+  if (waiting) waiting.mapped()(absl::OkStatus());
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,121 @@
+// _mergeAuthzCollections: mongorestore has put the users and roles of a dump into two collections, and asks to take them over.
+#include <algorithm>
+
+#include "access/mongo_roles.h"
+#include "mongo/admin.h"
+#include "mongo/commands.h"
+#include "mongo/read/reading.h"
+#include "terrane/v1/backup.pb.h"
+
+namespace terrane::mongo {
+namespace {
+
+std::string_view TextOfEntry(std::string_view entry, std::string_view name) {
+  return Arguments("entry", entry).Text(name);
+}
+
+// Those of `database`, or all if that is empty.
+Task ReadDumped(Command& command, std::string_view collection, std::string_view database, Documents* entries) {
+  if (collection.empty()) co_return absl::OkStatus();
+  TERRANE_CO_RETURN_IF_ERROR(CheckNamespace(collection));
+  TERRANE_CO_RETURN_IF_ERROR(command.Require(access::Need::On(collection, access::action::kInsert)));
+  command.collection = collection;
+  const CursorOptions options;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, kEmptyDocument, options, entries));
+  std::erase_if(*entries,
+                [&](const std::string& entry) { return !database.empty() && TextOfEntry(entry, "db") != database; });
+  for (const std::string& entry : *entries) {
+    if (access::HasAuthenticationRestrictions(entry))
+      co_return Error(Code::kNotImplemented, TextOfEntry(entry, "_id"),
+                      " has authenticationRestrictions, which are not supported");
+  }
+  co_return absl::OkStatus();
+}
+
+absl::Status AddDumpedUser(std::string_view entry, v1::RestoreUsersRequest* dumped) {
+  const std::string_view name = TextOfEntry(entry, "user"), database = TextOfEntry(entry, "db");
+  if (std::ranges::count(dumped->users(), name, &v1::User::name) > 0)
+    return InvalidArgument("another database has a user with this name, and users belong to the cluster here");
+  v1::User& user = *dumped->add_users();
+  user.set_name(std::string(name));
+  if (const std::optional<v1::PasswordKeys> keys = access::KeysOfMongo(entry)) *user.mutable_keys() = *keys;
+  if (!user.has_keys() && database != "$external")
+    return InvalidArgument("it has no password for SCRAM-SHA-256; set its password again before the dump");
+  const std::string_view roles = Arguments("entry", entry).Array("roles");
+  TERRANE_ASSIGN_OR_RETURN(*user.mutable_roles(),
+                           access::RolesOfMongo(roles.empty() ? kEmptyDocument : roles, database));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::RestoreUsersRequest> TranslateDumped(const Documents& users, const Documents& roles) {
+  v1::RestoreUsersRequest dumped;
+  for (const std::string& entry : roles) {
+    absl::StatusOr<v1::CustomRole> role = access::CustomRoleOfMongo(entry);
+    if (!role.ok()) return Annotate(role.status(), StrCat("role ", TextOfEntry(entry, "_id")));
+    *dumped.add_roles() = *std::move(role);
+  }
+  for (const std::string& entry : users)
+    TERRANE_RETURN_IF_ERROR(Annotate(AddDumpedUser(entry, &dumped), StrCat("user ", TextOfEntry(entry, "_id"))));
+  return dumped;
+}
+
+using UserChanges = std::vector<std::unique_ptr<google::protobuf::Message>>;
+
+template <typename Request>
+Request& AddUserChange(UserChanges* changes) {
+  return static_cast<Request&>(*changes->emplace_back(std::make_unique<Request>()));
+}
+
+// What makes the existing users and roles equal to the dumped ones. The user who restores stays as it is, so that it can go on.
+UserChanges ChangesToReplace(const v1::RestoreUsersRequest& dumped, std::string_view restorer) {
+  UserChanges changes;
+  for (const v1::CustomRole& role : dumped.roles()) {
+    v1::RoleChange& change = *AddUserChange<v1::ChangeRoleRequest>(&changes).mutable_change();
+    change.set_name(role.name());
+    change.set_database(role.database());
+    change.set_revoke_all_privileges(true);
+    change.set_revoke_all_roles(true);
+    *change.mutable_grant_privileges() = role.privileges();
+    *change.mutable_grant_roles() = role.roles();
+  }
+  for (const v1::User& user : dumped.users()) {
+    if (user.name() == restorer) continue;
+    auto& update = AddUserChange<v1::UpdateUserRequest>(&changes);
+    update.set_name(user.name());
+    update.set_revoke_all(true);
+    *update.mutable_grant() = user.roles();
+    if (!user.has_keys()) continue;
+    update.mutable_credentials()->set_salt(user.keys().salt());
+    update.mutable_credentials()->set_iterations(user.keys().iterations());
+    update.mutable_credentials()->set_stored_key(user.keys().stored_key());
+    update.mutable_credentials()->set_server_key(user.keys().server_key());
+  }
+  return changes;
+}
+
+}  // namespace
+
+Task MergeUsersAndRoles(Command& command) {
+  Arguments& arguments = command.arguments;
+  const std::string_view database = arguments.Text("db"), of_users = arguments.Text("tempUsersCollection"),
+                         of_roles = arguments.Text("tempRolesCollection");
+  const bool replaces = arguments.Flag("drop");
+  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  TERRANE_CO_RETURN_IF_ERROR(command.Require({access::action::kCreateRole | access::action::kGrantRole}));
+  Documents users;
+  Documents roles;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadDumped(command, of_users, database, &users));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadDumped(command, of_roles, database, &roles));
+  absl::StatusOr<v1::RestoreUsersRequest> dumped = TranslateDumped(users, roles);
+  if (!dumped.ok()) co_return dumped.status();
+  v1::RestoreUsersResponse restored;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, *dumped, &restored));
+  const UserChanges changes = replaces ? ChangesToReplace(*dumped, command.user()) : UserChanges();
+  for (const auto& change : changes) {
+    v1::UserChangeResponse response;
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, *change, &response));
+  }
+  co_return absl::OkStatus();
+}
+
+}  // namespace terrane::mongo
