@@ -70,26 +70,53 @@ constexpr auto kActionNames = std::to_array<std::pair<std::string_view, Actions>
     {"setFeatureCompatibilityVersion", action::kFinishUpgrade},
     {"readBackupFile", action::kBackUp},
     {"querySettings", action::kBlockQueries},
+    {"dbHash", action::kDbHash},
+    {"planCacheRead", action::kPlanCacheRead},
+    {"planCacheWrite", action::kPlanCacheWrite},
+    {"planCacheIndexFilter", action::kPlanCacheIndexFilter},
+    {"convertToCapped", action::kConvertToCapped},
+    {"reIndex", action::kReIndex},
+    {"listSearchIndexes", action::kListSearchIndexes},
+    {"getShardVersion", action::kGetShardVersion},
+    {"getDatabaseVersion", action::kGetDatabaseVersion},
+    {"changeCustomData", action::kChangeCustomData},
+    {"changeOwnPassword", action::kChangeOwnPassword},
+    {"changeOwnCustomData", action::kChangeOwnCustomData},
+    {"checkMetadataConsistency", action::kCheckMetadataConsistency},
+    {"top", action::kTop},
+    {"shutdown", action::kShutdown},
+    {"setParameter", action::kSetParameter},
+    {"logRotate", action::kLogRotate},
+    {"fsync", action::kFsync},
+    {"unlock", action::kUnlock},
+    {"connPoolStats", action::kConnPoolStats},
+    {"connPoolSync", action::kConnPoolSync},
+    {"listSessions", action::kListSessions},
+    {"getShardMap", action::kGetShardMap},
+    {"shardingState", action::kShardingState},
+    {"flushRouterConfig", action::kFlushRouterConfig},
+    {"setDefaultRWConcern", action::kSetDefaultRwConcern},
+    {"getClusterParameter", action::kGetClusterParameter},
+    {"replSetGetConfig", action::kReplSetGetConfig},
+    {"invalidateUserCache", action::kInvalidateUserCache},
+    {"rotateCertificates", action::kRotateCertificates},
+    {"applicationMessage", action::kApplicationMessage},
+    {"dropConnections", action::kDropConnections},
+    {"cleanupOrphaned", action::kCleanupOrphaned},
     {"anyAction", action::kAll},
 });
 
 // Roles of a dump may have these.
 constexpr std::string_view kIdleActions =
-    " allCollectionStats analyze appendOplogNote applicationMessage applyOps auditConfigure "
-    "authSchemaUpgrade bypassDefaultMaxTimeMS bypassWriteBlockingMode changeCustomData changeOwnCustomData "
-    "changeOwnPassword checkFreeMonitoringStatus checkMetadataConsistency cleanupOrphaned "
-    "cleanupStructuredEncryptionData compactStructuredEncryptionData configureQueryAnalyzer "
-    "connPoolStats connPoolSync convertToCapped cpuProfiler createSearchIndexes dbCheck dbHash dropConnections "
-    "dropSearchIndex exportCollection flushRouterConfig forceUUID fsync getChangeStreamState getClusterParameter "
-    "getDatabaseVersion getDefaultRWConcern getParameter getShardMap getShardVersion impersonate importCollection "
-    "internal invalidateUserCache issueDirectShardOperations killCursors listCachedAndActiveUsers "
-    "listClusterCatalog listSampledQueries listSearchIndexes listSessions logRotate netstat oidReset oidcListKeys "
-    "oidcRefreshKeys operationMetrics planCacheIndexFilter planCacheRead planCacheWrite "
-    "queryStatsRead queryStatsReadTransformed reIndex replSetGetConfig replSetResizeOplog "
-    "resync rotateCertificates runTenantMigration setAuthenticationRestriction setChangeStreamState "
-    "setDefaultRWConcern setFreeMonitoring setParameter shardedDataDistribution shardingState shutdown "
-    "storageDetails top touch trafficRecord transitionFromDedicatedConfigServer transitionToDedicatedConfigServer "
-    "unlock updateSearchIndex useTenant useUUID ";
+    " allCollectionStats analyze appendOplogNote applyOps auditConfigure authSchemaUpgrade bypassDefaultMaxTimeMS "
+    "bypassWriteBlockingMode checkFreeMonitoringStatus cleanupStructuredEncryptionData "
+    "compactStructuredEncryptionData configureQueryAnalyzer cpuProfiler createSearchIndexes dbCheck dropSearchIndex "
+    "exportCollection forceUUID getChangeStreamState getDefaultRWConcern getParameter impersonate importCollection "
+    "internal issueDirectShardOperations killCursors listCachedAndActiveUsers listClusterCatalog listSampledQueries "
+    "netstat oidReset oidcListKeys oidcRefreshKeys operationMetrics queryStatsRead queryStatsReadTransformed "
+    "replSetResizeOplog resync runTenantMigration setAuthenticationRestriction setChangeStreamState "
+    "setFreeMonitoring shardedDataDistribution storageDetails touch trafficRecord "
+    "transitionFromDedicatedConfigServer transitionToDedicatedConfigServer updateSearchIndex useTenant useUUID ";
 
 }  // namespace
 

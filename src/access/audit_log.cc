@@ -49,8 +49,8 @@ void Redact(google::protobuf::Message* message) {
   for (const google::protobuf::FieldDescriptor* field : fields) {
     if (field->name() == "password") {
       reflection.SetString(message, field, "(hidden)");
-    } else if (field->name() == "keys" || field->name() == "credentials" || field->name() == "request_id" ||
-               field->name() == "chunks") {
+    } else if (field->name() == "keys" || field->name() == "sha1_keys" || field->name().ends_with("credentials") ||
+               field->name() == "custom_data" || field->name() == "request_id" || field->name() == "chunks") {
       reflection.ClearField(message, field);
     } else if (field->is_repeated()) {
       const bool of_roles = field->message_type() == v1::UserRole::descriptor();
@@ -106,6 +106,14 @@ void AuditLog::Ended(const Actor& actor, std::string_view command, const absl::S
   document::Builder line = AuditEvent("result", actor, command);
   AppendResult(result, &line);
   Write(line);
+}
+
+void AuditLog::LoggedIn(const Actor& actor, std::string_view mechanism) {
+  Write(AuditEvent("login", actor, "Login").Append("mechanism", mechanism));
+}
+
+void AuditLog::Accessed(const Actor& actor, std::string_view command, std::string_view place) {
+  Write(AuditEvent("access", actor, command).Append("place", Excerpt(place.empty() ? "*" : place, kLongestResult)));
 }
 
 void AuditLog::Refused(const Actor& actor, std::string_view command, const absl::Status& why) {

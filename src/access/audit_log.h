@@ -33,9 +33,17 @@ class AuditLog {
   explicit AuditLog(std::filesystem::path file) : file_(std::move(file)) {}
   // kInvalidArgument: the file could not be written.
   absl::Status Check() const;
+  // For after another program has moved the file away.
+  void Reopen() {
+    const std::lock_guard lock(mutex_);
+    logger_.reset();
+  }
 
   void Began(const Actor& actor, std::string_view command, const google::protobuf::Message& request);
   void Ended(const Actor& actor, std::string_view command, const absl::Status& result);
+  void LoggedIn(const Actor& actor, std::string_view mechanism);
+  // `place` is a collection, a database, or empty for the cluster.
+  void Accessed(const Actor& actor, std::string_view command, std::string_view place);
   // A login, or a command. Only the first lines of each second are written; the next one says how many are missing.
   void Refused(const Actor& actor, std::string_view command, const absl::Status& why);
 

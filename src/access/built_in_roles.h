@@ -18,6 +18,9 @@ struct BuiltInRole {
   Actions on_database = 0;  // also on each, if the role names none
   Actions on_cluster = 0;   // only if it names none
   Actions on_config = 0;    // likewise, on the database that shows the cluster to MongoDB's tools
+  // How MongoDB's role differs, which the users of a database get.
+  Actions not_in_mongo = 0;
+  Actions only_in_mongo = 0;
 };
 
 std::span<const BuiltInRole> BuiltInRoles();

@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "access/built_in_roles.h"
+#include "access/user_names.h"
 #include "common/status.h"
 #include "workload/filter_shape.h"
 
@@ -11,13 +12,13 @@ namespace terrane::access {
 namespace {
 
 // The built-in role to name in a refusal.
-v1::UserRole LeastRoleFor(const Need& need) {
+v1::UserRole LeastRoleFor(const Need& need, RoleRights rights) {
   v1::UserRole role;
   for (const std::string_view database : {need.database, std::string_view()}) {
     for (const v1::UserRole::Kind kind : {v1::UserRole::READ, v1::UserRole::READ_WRITE, v1::UserRole::ADMIN}) {
       role.set_kind(kind);
       role.set_database(std::string(database));
-      if (Grants(Roles(&role, &role + 1)).Allow(need)) return role;
+      if (Grants(Roles(&role, &role + 1), {}, rights).Allow(need)) return role;
     }
   }
   return role;
@@ -25,13 +26,16 @@ v1::UserRole LeastRoleFor(const Need& need) {
 
 }  // namespace
 
-Grants::Grants(const Roles& roles, const CustomRoles& custom) {
+Grants::Grants(const Roles& roles, const CustomRoles& custom, RoleRights rights) {
+  const bool of_mongo = rights == RoleRights::kOfMongo;
   for (const v1::UserRole& role : WithIncluded(roles, custom)) {
     if (const BuiltInRole* const built_in = FindBuiltIn(role)) {
-      Add(role.database(), "", built_in->on_database);
+      const Actions kept = of_mongo ? ~built_in->not_in_mongo : action::kAll;
+      Add(role.database(), "", (built_in->on_database & kept) | (of_mongo ? built_in->only_in_mongo : 0));
       if (!role.database().empty()) continue;
-      Add("", "", built_in->on_cluster);
+      Add("", "", built_in->on_cluster == action::kAll ? action::kAll : built_in->on_cluster & kept);
       Add("config", "", built_in->on_config);
+      if (of_mongo) Add("local", "", built_in->on_config);
     } else if (const auto known = custom.find({role.database(), role.name()}); known != custom.end()) {
       for (const v1::Privilege& privilege : known->second.privileges()) {
         const Actions valid = privilege.cluster() ? action::kOnCluster : action::kOnDatabases;
@@ -40,6 +44,16 @@ Grants::Grants(const Roles& roles, const CustomRoles& custom) {
       }
     }
   }
+  if (!of_mongo || AllowAll() || !AdministersUsers(roles)) return;
+  for (const char* collection : {"system.users", "system.roles"}) Add(kAdminDatabase, collection, action::kFind);
+}
+
+Grants Grants::ForFirstUser() {
+  Grants grants;
+  grants.Add("", "", action::kGrantRole | action::kConfigureReplicas | action::kReplSetGetStatus);
+  grants.Add(kAdminDatabase, "", action::kCreateUser | action::kCreateRole);
+  grants.Add(kExternalDatabase, "", action::kCreateUser);
+  return grants;
 }
 
 void Grants::Add(const std::string& database, const std::string& collection, Actions actions) {
@@ -96,6 +110,9 @@ Privileges Grants::List() const {
 
 absl::Status CheckRight(const v1::User& user, const Grants& grants, const Need& need, std::string_view what) {
   if (grants.Allow(need)) return absl::OkStatus();
+  if (user.name().empty())
+    return MakeStatus(absl::StatusCode::kPermissionDenied, what,
+                      " requires authentication; first create a user in the database admin");
   std::string lacking;
   if (need.actions != action::kAll) {
     const Actions missing = need.actions & ~grants.On(need.database, need.collection);
@@ -105,8 +122,8 @@ absl::Status CheckRight(const v1::User& user, const Grants& grants, const Need& 
                of_cluster || need.collection.empty() ? "" : StrCat(".", need.collection), " is missing");
   }
   return MakeStatus(absl::StatusCode::kPermissionDenied, "user ", user.name(), " may not run ", what,
-                    ": it needs the role ", workload::Excerpt(RoleText(LeastRoleFor(need))), ", and the user has ",
-                    RolesText(user.roles()), workload::Excerpt(lacking));
+                    ": it needs the role ", workload::Excerpt(RoleText(LeastRoleFor(need, RoleRightsOf(user)))),
+                    ", and the user has ", RolesText(user.roles()), workload::Excerpt(lacking));
 }
 
 }  // namespace terrane::access

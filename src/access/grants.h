@@ -9,11 +9,19 @@
 
 namespace terrane::access {
 
+// Whose rights the built-in roles give.
+enum class RoleRights { kOfTerrane, kOfMongo };
+inline RoleRights RoleRightsOf(const v1::User& user) {
+  return user.database().empty() ? RoleRights::kOfTerrane : RoleRights::kOfMongo;
+}
+
 class Grants {
  public:
   Grants() = default;
   // A custom role that does not exist allows nothing.
-  explicit Grants(const Roles& roles, const CustomRoles& custom = {});
+  explicit Grants(const Roles& roles, const CustomRoles& custom = {}, RoleRights rights = RoleRights::kOfTerrane);
+  // What a client needs to create the first user, and to begin a replica set.
+  static Grants ForFirstUser();
 
   bool Allow(const Need& need) const;
   bool AllowAll() const { return everywhere_ == action::kAll; }

@@ -3,7 +3,9 @@
 #include <utility>
 
 #include "absl/hash/hash.h"
+#include "access/needs.h"
 #include "access/rights.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "frames/frame.h"
 #include "frames/loop.h"
@@ -68,7 +70,7 @@ Operation OperationOf(const Message& request, const Rule& rule) {
 
 Guard::Guard(Options options)
     : options_(std::move(options)),
-      users_(options_.needs_certificate),
+      users_(options_.needs_certificate, Clock::System(), options_.login_mode),
       operations_(options_.limits),
       audit_(options_.audit_log),
       lagging_(Overloaded("requests arrive faster than this proxy can run them (max-queue-time)")),
@@ -121,12 +123,17 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
   if (absl::Status right = Authorize(**account, users_, request); !right.ok())
     return Refuse({user, client}, rule.name, std::move(right));
 
+  if (options_.writes_are_locked() && ChangesData(statement)) return Unavailable(kWritesAreLocked);
   Operation operation = OperationOf(statement, rule);
   if (operation.limited && blocks_.any() && !ResumesStatement(statement))
     TERRANE_RETURN_IF_ERROR(blocks_.Check(operation.query));
   operation.account = *std::move(account);
   operation.origin = arrival.origin;
-  if (rule.kind != Rule::Kind::kCommand) return Begin(std::move(operation), call);
+  if (rule.kind != Rule::Kind::kCommand) {
+    TERRANE_RETURN_IF_ERROR(Begin(std::move(operation), call));
+    if (audits_access()) NoteAccessOf({user, client, call->id()}, statement);
+    return absl::OkStatus();
+  }
   operation.ended = [this, user, client, call, &rule](const absl::Status& result) {
     audit_.Ended({user, client, call->id()}, rule.name, result);
   };
@@ -155,8 +162,37 @@ absl::Status Guard::Require(const frames::Call& call, const frames::Origin& orig
   return Refuse({account.user.name(), origin.address, call.id()}, what, account.Check(need, what));
 }
 
+void Guard::NoteAccess(const Actor& actor, std::string_view what, const Need& need, std::set<std::string>* noted) {
+  constexpr Actions kReachDocuments = action::kFind | action::kWrites | action::kDbHash;
+  if ((need.actions & kReachDocuments) == 0 || need.kind == Need::Kind::kSomewhere) return;
+  const std::string place = StrCat(need.database, need.collection.empty() ? "" : ".", need.collection);
+  if (!noted->insert(place).second) return;
+  if (options_.audited.Covers(need.database, need.collection)) audit_.Accessed(actor, what, place);
+  if (options_.reads_of_view == nullptr) return;
+  for (const std::string& source : options_.reads_of_view(place))
+    NoteAccess(actor, what, {action::kFind, need.database, source}, noted);
+}
+
+void Guard::NoteAccessOf(const Actor& actor, const Message& statement) {
+  const Rule& rule = RuleFor(statement.GetDescriptor());
+  if (rule.actions == action::kAll) return;
+  std::set<std::string> noted;
+  const auto note = [&](const Need& need) {
+    NoteAccess(actor, rule.name, need, &noted);
+    return absl::OkStatus();
+  };
+  note(Need::On(TextOfField(statement, rule.collection), rule.actions)).IgnoreError();
+  // For an account without rights, no check is skipped. The statement itself reports its mistakes.
+  CheckContent(Account(), users_, statement, note).IgnoreError();
+}
+
+void Guard::NoteLogin(const Actor& actor, std::string_view mechanism) {
+  if (options_.audited.logins) audit_.LoggedIn(actor, mechanism);
+}
+
 absl::Status Guard::Begin(Operation operation, frames::Call* call) {
   const std::string_view name = operation.query.operation;
+  call->SetUserRoles(operation.account->roles_variable);
   return Refuse({}, name, operations_.Begin(std::move(operation), call));
 }
 
@@ -185,6 +221,7 @@ absl::StatusOr<Logins::Success> Guard::FinishLogin(std::string_view conversation
                                                    std::string_view client) {
   std::string user;
   absl::StatusOr<Logins::Success> success = logins_.Finish(conversation, message, &user);
+  if (success.ok()) NoteLogin({user, client}, success->mechanism);
   return success.ok() ? success : Refuse({user, client}, "Login", success.status());
 }
 

@@ -5,9 +5,11 @@
 #include <atomic>
 #include <filesystem>
 #include <functional>
+#include <set>
 #include <string>
 #include <vector>
 
+#include "access/audit_choice.h"
 #include "access/audit_log.h"
 #include "access/login.h"
 #include "access/operations.h"
@@ -24,10 +26,15 @@ class Guard final : public frames::Gate {
   struct Options {
     RequestLimits limits;
     std::filesystem::path audit_log;  // empty: none
-    bool needs_certificate = false;   // see UserDirectory
+    AuditChoice audited = {};
+    // The collections of its database that a view reads; none for other names. May be null.
+    std::function<std::vector<std::string>(const std::string&)> reads_of_view = nullptr;
+    LoginMode login_mode = LoginMode::kFromFirstUser;
+    bool needs_certificate = false;  // see UserDirectory
     // This process also serves a shard at the same address. A caller that the shard would take for a proxy can reach all
     // data there, so it may also use the admin API as a node.
     bool shares_address = false;
+    std::function<bool()> writes_are_locked = [] { return false; };
     // Asks the metadata service for its routes, which come with the users, and calls back by the deadline.
     std::function<void(const frames::Call&, frames::Done)> refresh;
   };
@@ -42,7 +49,11 @@ class Guard final : public frames::Gate {
   absl::Status Enter(Operation operation, const Need& need, frames::Origin* origin, frames::Call* call);
   // A further check for a call that has entered.
   absl::Status Require(const frames::Call& call, const frames::Origin& origin, const Need& need, std::string_view what);
-  // Logins::Finish, with a line in the audit log if it fails.
+  bool audits_access() const { return !options_.audited.places.empty(); }
+  // Records a need that was granted, if it is for chosen documents. `noted` has the earlier places of the same request.
+  void NoteAccess(const Actor& actor, std::string_view what, const Need& need, std::set<std::string>* noted);
+  void NoteLogin(const Actor& actor, std::string_view mechanism);
+  // Logins::Finish, with its line in the audit log.
   absl::StatusOr<Logins::Success> FinishLogin(std::string_view conversation, std::string_view message,
                                               std::string_view client);
   // Records a refusal that has to do with a login or a role, counts it, and returns it.
@@ -58,6 +69,7 @@ class Guard final : public frames::Gate {
  private:
   bool IsPeer(const frames::Arrival& arrival) const;
   absl::StatusOr<SharedAccount> AccountFor(const frames::Arrival& arrival) const;
+  void NoteAccessOf(const Actor& actor, const google::protobuf::Message& statement);
   bool LoopLagsBehind() const;
   absl::Status Begin(Operation operation, frames::Call* call);
   void WriteMetrics(metrics::Page* page) const;

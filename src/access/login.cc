@@ -25,22 +25,26 @@ std::string UserIn(std::string_view client_first) {
 
 }  // namespace
 
-absl::StatusOr<Logins::Challenge> Logins::Start(std::string_view client_first) const {
-  if (!users_.HasUsers()) return FailedPrecondition("this cluster has no users; connect without a name and a password");
+absl::StatusOr<Logins::Challenge> Logins::Start(std::string_view client_first, std::string_view database,
+                                                const Scram& scram) const {
+  if (!users_.TakesLogins())
+    return FailedPrecondition("this cluster has no users; connect without a name and a password");
   const bool begins_well = client_first.starts_with("n,,n=") || client_first.starts_with("y,,n=");
   const std::string_view nonce = rpc::ScramAttribute(client_first, 'r').value_or("");
   if (!begins_well || nonce.empty() || client_first.size() > kLongestScramMessage || !document::IsUtf8(client_first) ||
       client_first.find('\n') != std::string_view::npos) {
-    return InvalidArgument("expected the first message of SCRAM-SHA-256 without channel binding: n,,n=USER,r=NONCE");
+    return InvalidArgument("expected the first message of ", scram.name, " without channel binding: n,,n=USER,r=NONCE");
   }
   const std::string name = UserIn(client_first);
-  const SharedAccount account = users_.Find(name);
-  const v1::PasswordKeys decoy = users_.DecoyKeys(name);
-  const v1::PasswordKeys& keys = account != nullptr && account->user.has_keys() ? account->user.keys() : decoy;
+  const SharedAccount account = database.empty() ? users_.Resolve(name) : users_.FindIn(name, database);
+  const v1::PasswordKeys decoy = users_.DecoyKeys(name, scram);
+  const v1::User& user = account != nullptr ? account->user : v1::User::default_instance();
+  const v1::PasswordKeys& keys = scram.keys_of(user).salt().empty() ? decoy : scram.keys_of(user);
   Challenge challenge;
   challenge.message = StrCat("r=", nonce, absl::Base64Escape(rpc::SecretRandomBytes(kNonceBytes)),
                              ",s=", absl::Base64Escape(keys.salt()), ",i=", keys.iterations());
-  const std::string state = StrCat(clock_.Now().count(), "\n", client_first, "\n", challenge.message);
+  const std::string state =
+      StrCat(clock_.Now().count(), "\n", client_first, "\n", challenge.message, "\n", scram.name, "\n", database);
   challenge.conversation = rpc::HmacSha256(seal_key_, state) + state;
   return challenge;
 }
@@ -52,10 +56,14 @@ absl::StatusOr<Logins::Success> Logins::Finish(std::string_view conversation, st
   const absl::Status too_late =
       absl::UnauthenticatedError("this proxy has not begun the login within the last minute; begin it again");
   if (!rpc::SameSecret(seal, rpc::HmacSha256(seal_key_, state))) return too_late;
-  const std::vector<std::string> parts = absl::StrSplit(ToAbsl(state), '\n');
+  const std::vector<std::string> parts = absl::StrSplit(ToAbsl(state), absl::MaxSplits('\n', 4));
   const std::string& client_first = parts[1];
   const std::string& server_first = parts[2];
+  const Scram& scram = parts[3] == kScramSha1.name ? kScramSha1 : kScramSha256;
+  const std::string& database = parts[4];
   *user = UserIn(client_first);
+  const SharedAccount account = database.empty() ? users_.Resolve(*user) : users_.FindIn(*user, database);
+  if (account != nullptr) *user = account->user.name();
   int64_t begun = 0;
   if (!absl::SimpleAtoi(parts[0], &begun) || clock_.Now() > MonotonicTime(begun) + kTimeForLogin) return too_late;
 
@@ -64,18 +72,19 @@ absl::StatusOr<Logins::Success> Logins::Finish(std::string_view conversation, st
   std::string proof;
   if (!client_final.starts_with(without_proof + ",p=") ||
       !absl::Base64Unescape(ToAbsl(client_final.substr(without_proof.size() + 3)), &proof) ||
-      proof.size() != rpc::kScramKeyBytes) {
-    return absl::UnauthenticatedError("expected the final message of SCRAM-SHA-256: c=biws,r=NONCE,p=PROOF");
+      proof.size() != scram.key_bytes) {
+    return absl::UnauthenticatedError("expected the final message of SCRAM: c=biws,r=NONCE,p=PROOF");
   }
   const std::string exchange = StrCat(client_first.substr(kHeaderOfFirst), ",", server_first, ",", without_proof);
-  const SharedAccount account = users_.Find(*user);
-  const v1::PasswordKeys& keys = account != nullptr ? account->user.keys() : v1::PasswordKeys::default_instance();
-  const std::string client_key = rpc::Xor(proof, rpc::HmacSha256(keys.stored_key(), exchange));
-  if (!rpc::SameSecret(rpc::Sha256(client_key), keys.stored_key()))
+  const v1::PasswordKeys& keys =
+      account != nullptr ? scram.keys_of(account->user) : v1::PasswordKeys::default_instance();
+  const std::string client_key = rpc::Xor(proof, scram.hmac(keys.stored_key(), exchange));
+  if (!rpc::SameSecret(scram.hash(client_key), keys.stored_key()))
     return absl::UnauthenticatedError("wrong user name or password");
-  return Success{"v=" + absl::Base64Escape(rpc::HmacSha256(keys.server_key(), exchange)),
-                 MakeToken(*user, client_key, clock_.Wall() + kTokenLifetime),
-                 {*user, keys.stored_key(), std::chrono::milliseconds::max()}};
+  return Success{"v=" + absl::Base64Escape(scram.hmac(keys.server_key(), exchange)),
+                 &scram == &kScramSha256 ? MakeToken(*user, client_key, clock_.Wall() + kTokenLifetime) : "",
+                 {*user, keys.stored_key(), std::chrono::milliseconds::max()},
+                 scram.name};
 }
 
 }  // namespace terrane::access

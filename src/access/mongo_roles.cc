@@ -1,8 +1,13 @@
 #include "access/mongo_roles.h"
 
+#include <optional>
+
 #include "absl/strings/escaping.h"
 #include "access/built_in_roles.h"
+#include "access/passwords.h"
+#include "access/user_names.h"
 #include "common/status.h"
+#include "query/variables.h"
 #include "workload/filter_shape.h"
 
 namespace terrane::access {
@@ -12,8 +17,6 @@ using document::ArrayBuilder;
 using document::Builder;
 using document::Fields;
 using document::Type;
-
-constexpr std::string_view kAdmin = "admin";
 
 std::optional<std::string_view> TextIn(std::string_view bson, std::string_view path) {
   const std::optional<document::ValueView> value = document::FindField(bson, path);
@@ -52,18 +55,32 @@ absl::Status AddPrivilege(std::string_view given, Privileges* privileges) {
   return absl::OkStatus();
 }
 
+std::optional<v1::PasswordKeys> KeysOfMongo(std::string_view entry, const Scram& kind) {
+  const std::optional<std::string_view> scram = PartIn(entry, StrCat("credentials.", kind.name), Type::kDocument);
+  if (!scram) return std::nullopt;
+  const auto decode = [&scram](std::string_view name, std::string* bytes) {
+    return absl::Base64Unescape(ToAbsl(TextIn(*scram, name).value_or("")), bytes);
+  };
+  v1::PasswordKeys keys;
+  keys.set_iterations(static_cast<int32_t>(
+      document::FindDirect(*scram, "iterationCount").value_or(document::ValueView()).ToInt64().value_or(0)));
+  const bool is_whole = decode("salt", keys.mutable_salt()) && decode("storedKey", keys.mutable_stored_key()) &&
+                        decode("serverKey", keys.mutable_server_key());
+  return is_whole ? std::optional(keys) : std::nullopt;
+}
+
 }  // namespace
 
 absl::StatusOr<v1::UserRole> RoleOfMongo(std::string_view name, std::string_view database) {
   if (name.empty() || database.empty()) return InvalidArgument("a role needs a name and a database");
   for (const BuiltInRole& known : BuiltInRoles()) {
     if (name == known.in_database) return RoleOf(known, database);
-    if (name == known.in_cluster && database == kAdmin) return RoleOf(known, "");
+    if (name == known.in_cluster && database == kAdminDatabase) return RoleOf(known, "");
     if (name == known.in_cluster || name == known.name)
       return InvalidArgument("no role '", name, "' in the database '", workload::Excerpt(database), "'; admin has ",
                              known.in_cluster);
   }
-  return NamedRole(name, database == kAdmin ? "" : database);
+  return NamedRole(name, database == kAdminDatabase ? "" : database);
 }
 
 absl::StatusOr<Roles> RolesOfMongo(std::string_view array, std::string_view database) {
@@ -82,13 +99,35 @@ Builder MongoRole(const v1::UserRole& role) {
   std::string_view name = role.name();
   if (const BuiltInRole* const known = FindBuiltIn(role))
     name = role.database().empty() ? known->in_cluster : known->in_database;
-  return Builder().Append("role", name).Append("db", role.database().empty() ? kAdmin : role.database());
+  return Builder().Append("role", name).Append("db", role.database().empty() ? kAdminDatabase : role.database());
 }
 
 ArrayBuilder MongoRoles(const Roles& roles) {
   ArrayBuilder list;
   for (const v1::UserRole& role : roles) list.Add(MongoRole(role));
   return list;
+}
+
+std::string UserRolesValue(const Roles& roles) {
+  ArrayBuilder list;
+  for (const v1::UserRole& role : roles) {
+    const std::string named = MongoRole(role).Finish();
+    const std::string_view name = *TextIn(named, "role"), database = *TextIn(named, "db");
+    list.Add(Builder().Append("_id", StrCat(database, ".", name)).Append("role", name).Append("db", database));
+  }
+  return list.Finish();
+}
+
+bool MayUseUserRoles(std::string_view bson) {
+  return bson.find("$$USER_ROLES") != std::string_view::npos;
+}
+
+std::string WithUserRoles(std::string_view stages, const std::string* value) {
+  if (!MayUseUserRoles(stages)) return std::string(stages);
+  const std::string roles = value != nullptr ? *value : ArrayBuilder().Finish();
+  query::Variables variables;
+  variables.Define(kUserRolesVariable, document::ValueView(Type::kArray, roles));
+  return variables.InPipeline(stages);
 }
 
 absl::StatusOr<Privileges> PrivilegesOfMongo(std::string_view array) {
@@ -127,18 +166,30 @@ absl::StatusOr<v1::CustomRole> CustomRoleOfMongo(std::string_view entry) {
   return role;
 }
 
-std::optional<v1::PasswordKeys> KeysOfMongo(std::string_view entry) {
-  const std::optional<std::string_view> scram = PartIn(entry, "credentials.SCRAM-SHA-256", Type::kDocument);
-  if (!scram) return std::nullopt;
-  const auto decode = [&scram](std::string_view name, std::string* bytes) {
-    return absl::Base64Unescape(ToAbsl(TextIn(*scram, name).value_or("")), bytes);
-  };
-  v1::PasswordKeys keys;
-  keys.set_iterations(static_cast<int32_t>(
-      document::FindDirect(*scram, "iterationCount").value_or(document::ValueView()).ToInt64().value_or(0)));
-  const bool is_whole = decode("salt", keys.mutable_salt()) && decode("storedKey", keys.mutable_stored_key()) &&
-                        decode("serverKey", keys.mutable_server_key());
-  return is_whole ? std::optional(keys) : std::nullopt;
+v1::User UserOfMongo(std::string_view entry, bool in_database) {
+  v1::User user;
+  if (in_database) {
+    user.set_database(std::string(TextIn(entry, "db").value_or("")));
+    user.set_custom_data(std::string(PartIn(entry, "customData", Type::kDocument).value_or("")));
+    if (const auto keys = KeysOfMongo(entry, kScramSha1)) *user.mutable_sha1_keys() = *keys;
+  }
+  user.set_name(FullUserName(TextIn(entry, "user").value_or(""), user.database()));
+  if (const auto keys = KeysOfMongo(entry, kScramSha256)) *user.mutable_keys() = *keys;
+  return user;
+}
+
+Builder MongoCredentials(const v1::User& user) {
+  Builder credentials;
+  for (const Scram* scram : {&kScramSha1, &kScramSha256}) {
+    const v1::PasswordKeys& keys = scram->keys_of(user);
+    if (keys.salt().empty()) continue;
+    Builder fields;
+    fields.Append("iterationCount", keys.iterations()).Append("salt", absl::Base64Escape(keys.salt()));
+    fields.Append("storedKey", absl::Base64Escape(keys.stored_key()));
+    credentials.Append(scram->name, fields.Append("serverKey", absl::Base64Escape(keys.server_key())));
+  }
+  if (!HasPassword(user)) credentials.Append("external", true);
+  return credentials;
 }
 
 bool HasAuthenticationRestrictions(std::string_view entry) {

@@ -1,7 +1,6 @@
 // Users, roles and privileges as MongoDB writes them, in commands and in admin.system.users. Pure. All BSON must be valid.
 #pragma once
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -18,14 +17,24 @@ absl::StatusOr<Roles> RolesOfMongo(std::string_view array, std::string_view data
 document::Builder MongoRole(const v1::UserRole& role);
 document::ArrayBuilder MongoRoles(const Roles& roles);
 
+inline constexpr std::string_view kUserRolesVariable = "USER_ROLES";
+// Its value, an array.
+std::string UserRolesValue(const Roles& roles);
+// False only if no expression in it can use the variable.
+bool MayUseUserRoles(std::string_view bson);
+// The stages with this value in the place of the variable. Null: an empty array.
+std::string WithUserRoles(std::string_view stages, const std::string* value = nullptr);
+
 // An array of {resource, actions}. Privileges on time series are left out, because there are none.
 absl::StatusOr<Privileges> PrivilegesOfMongo(std::string_view array);
 document::ArrayBuilder MongoPrivileges(const Privileges& privileges);
 
 // For a document of admin.system.roles.
 absl::StatusOr<v1::CustomRole> CustomRoleOfMongo(std::string_view entry);
-// For a document of admin.system.users. nullopt: it has no password for SCRAM-SHA-256.
-std::optional<v1::PasswordKeys> KeysOfMongo(std::string_view entry);
+// For a document of admin.system.users, without its roles. Unless `in_database`, it becomes a user of the cluster.
+v1::User UserOfMongo(std::string_view entry, bool in_database);
+// The field `credentials` of such a document.
+document::Builder MongoCredentials(const v1::User& user);
 // Whether such a user or role may log in only from some addresses.
 bool HasAuthenticationRestrictions(std::string_view entry);
 

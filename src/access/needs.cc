@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <string>
 
+#include "access/mongo_roles.h"
+#include "access/rights.h"
 #include "common/status.h"
 #include "document/extended_json.h"
 #include "document/pipeline_target.h"
@@ -31,17 +33,20 @@ std::string StagesOfJson(std::string_view json) {
 absl::Status CheckJoins(const Grants& grants, std::string_view database, std::string_view stages,
                         const Require& require) {
   if (grants.Allow({action::kFind, database})) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(stages, /*now_ms=*/1));
+  const std::string bound = WithUserRoles(stages);
+  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(bound, /*now_ms=*/1));
   for (const std::string& other : pipeline.OtherCollections())
     TERRANE_RETURN_IF_ERROR(require({action::kFind, database, other}));
   return absl::OkStatus();
 }
 
-// The databases of the roles. A user without a role may get any later.
-std::vector<std::string_view> DatabasesOf(const Roles& roles) {
-  std::vector<std::string_view> databases(roles.empty() ? 1 : 0);
-  for (const v1::UserRole& role : roles) databases.emplace_back(role.database());
-  return databases;
+// Where the account needs rights to manage a user. A user of the cluster also needs them wherever the other one has a role.
+std::vector<std::string_view> PlacesOfUser(const Account& account, std::string_view database, const Roles& roles) {
+  if (RoleRightsOf(account.user) == RoleRights::kOfMongo) return {PlaceOfRole(account, database)};
+  std::vector<std::string_view> places;
+  if (!database.empty() || roles.empty()) places.push_back(database);
+  for (const v1::UserRole& role : roles) places.emplace_back(role.database());
+  return places;
 }
 
 class ContentCheck {
@@ -61,15 +66,23 @@ class ContentCheck {
  private:
   absl::Status On(std::string_view place, Actions actions) const { return require_(Need::On(place, actions)); }
   absl::Status OnEachRole(const Roles& roles, Actions actions) const {
-    for (const v1::UserRole& role : roles) TERRANE_RETURN_IF_ERROR(On(role.database(), actions));
+    for (const v1::UserRole& role : roles) TERRANE_RETURN_IF_ERROR(On(PlaceOfRole(account_, role.database()), actions));
     return absl::OkStatus();
   }
-  absl::Status OnUser(const std::string& name, Actions actions) const {
-    const SharedAccount other = users_.Find(name);
-    const Roles none;
-    for (const std::string_view database : DatabasesOf(other == nullptr ? none : other->user.roles()))
-      TERRANE_RETURN_IF_ERROR(On(database, actions));
+  absl::Status OnUser(std::string_view database, const Roles& roles, Actions actions) const {
+    for (const std::string_view place : PlacesOfUser(account_, database, roles))
+      TERRANE_RETURN_IF_ERROR(require_({actions, place}));
     return absl::OkStatus();
+  }
+  // Only with a database if there is no such user.
+  template <typename Request>
+  v1::User UserIn(const Request& request) const {
+    const SharedAccount other = request.has_database() ? users_.Find(FullUserName(request.name(), request.database()))
+                                                       : users_.Resolve(request.name());
+    if (other != nullptr) return other->user;
+    v1::User missing;
+    missing.set_database(request.database());
+    return missing;
   }
 
   absl::Status For(const v1::InsertRequest& request) const {
@@ -136,20 +149,32 @@ class ContentCheck {
   }
 
   absl::Status For(const v1::CreateUserRequest& request) const {
-    for (const std::string_view database : DatabasesOf(request.roles()))
-      TERRANE_RETURN_IF_ERROR(On(database, action::kCreateUser));
+    TERRANE_RETURN_IF_ERROR(OnUser(request.database(), request.roles(), action::kCreateUser));
     return OnEachRole(request.roles(), action::kGrantRole);
   }
   absl::Status For(const v1::UpdateUserRequest& request) const {
     const bool changes_roles = request.revoke_all() || !request.revoke().empty() || !request.grant().empty();
-    const bool changes_password = !request.password().empty() || request.has_credentials() || !changes_roles;
-    if (changes_password && request.name() != account_.user.name())
-      TERRANE_RETURN_IF_ERROR(OnUser(request.name(), action::kChangePassword));
-    if (request.revoke_all()) TERRANE_RETURN_IF_ERROR(OnUser(request.name(), action::kRevokeRole));
+    const bool changes_data = !request.custom_data().empty();
+    const bool changes_password = !request.password().empty() || request.has_credentials() ||
+                                  request.has_sha1_credentials() || request.mechanisms() != v1::EACH_ALLOWED_SCRAM ||
+                                  (!changes_roles && !changes_data);
+    const v1::User user = UserIn(request);
+    const Actions own =
+        user.name().empty() || user.name() != account_.user.name()
+            ? 0
+            : account_.grants.On(user.database()) | If(user.database().empty(), action::kChangeOwnPassword);
+    const Actions actions = If(changes_password && (own & action::kChangeOwnPassword) == 0, action::kChangePassword) |
+                            If(changes_data && (own & action::kChangeOwnCustomData) == 0, action::kChangeCustomData) |
+                            If(request.revoke_all(), action::kRevokeRole);
+    TERRANE_RETURN_IF_ERROR(OnUser(user.database(), user.roles(), actions));
+    if (request.revoke_all()) TERRANE_RETURN_IF_ERROR(OnEachRole(user.roles(), action::kRevokeRole));
     TERRANE_RETURN_IF_ERROR(OnEachRole(request.revoke(), action::kRevokeRole));
     return OnEachRole(request.grant(), action::kGrantRole);
   }
-  absl::Status For(const v1::DropUserRequest& request) const { return OnUser(request.name(), action::kDropUser); }
+  absl::Status For(const v1::DropUserRequest& request) const {
+    const v1::User user = UserIn(request);
+    return OnUser(user.database(), user.roles(), action::kDropUser);
+  }
   // The metadata service keeps a role within its database.
   absl::Status For(const v1::ChangeRoleRequest& request) const {
     const v1::RoleChange& change = request.change();
@@ -160,7 +185,7 @@ class ContentCheck {
                          If(change.kind() == v1::RoleChange::DROP, action::kDropRole) |
                          If(grants || change.kind() == v1::RoleChange::UPDATE, action::kGrantRole) |
                          If(revokes, action::kRevokeRole),
-                     change.database()});
+                     PlaceOfRole(account_, change.database())});
   }
 
   const Account& account_;
@@ -193,9 +218,13 @@ absl::Status CheckPipeline(const Grants& grants, std::string_view collection, st
   return require(Need::On(target->FullName(collection), writes | If(bypasses, action::kBypassValidation)));
 }
 
-bool MayManage(const Grants& grants, Actions actions, const Roles& roles_of_user) {
-  return std::ranges::all_of(DatabasesOf(roles_of_user), [&](std::string_view database) {
-    return grants.Allow({actions, database});
+std::string_view PlaceOfRole(const Account& account, std::string_view database) {
+  return database.empty() && RoleRightsOf(account.user) == RoleRights::kOfMongo ? kAdminDatabase : database;
+}
+
+bool MayManage(const Account& account, Actions actions, std::string_view database, const Roles& roles) {
+  return std::ranges::all_of(PlacesOfUser(account, database, roles), [&](std::string_view place) {
+    return account.grants.Allow({actions, place});
   });
 }
 
@@ -206,6 +235,24 @@ absl::Status CheckContent(const Account& account, const UserDirectory& users, co
                 v1::FindAndModifyRequest, v1::BulkWriteRequest, v1::ApplyRequest, v1::AggregateRequest,
                 v1::ExplainRequest, v1::ConfigureCollectionRequest, v1::RenameCollectionRequest, v1::CreateUserRequest,
                 v1::UpdateUserRequest, v1::DropUserRequest, v1::ChangeRoleRequest>(request);
+}
+
+bool ChangesData(Actions actions) {
+  constexpr Actions kChanges = action::kWrites | action::kCreateCollection | action::kDropCollection |
+                               action::kDropDatabase | action::kRenameCollection | action::kCollMod |
+                               action::kCreateIndex | action::kDropIndex | action::kConvertToCapped;
+  return actions != action::kAll && (actions & kChanges) != 0;
+}
+
+bool ChangesData(const Message& statement) {
+  if (const auto* const aggregate = dynamic_cast<const v1::AggregateRequest*>(&statement)) {
+    const std::string stages =
+        aggregate->format() == v1::EXTENDED_JSON ? StagesOfJson(aggregate->pipeline()) : aggregate->pipeline();
+    return document::ValidateStructure(stages).ok() && document::WritingStage(stages).has_value();
+  }
+  const auto* const type = statement.GetDescriptor();
+  return type == v1::CommitRequest::descriptor() || type == v1::ApplyRequest::descriptor() ||
+         type == v1::RestoreCollectionRequest::descriptor() || ChangesData(RuleFor(type).actions);
 }
 
 }  // namespace terrane::access

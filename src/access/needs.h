@@ -21,11 +21,18 @@ Actions ActionsOf(const v1::FindAndModifyRequest& request);
 absl::Status CheckPipeline(const Grants& grants, std::string_view collection, std::string_view stages, bool bypasses,
                            const Require& require);
 
-// Whether the grants allow this for all databases in which the user has a role, and so for the user.
-bool MayManage(const Grants& grants, Actions actions, const Roles& roles_of_user);
+// Whether the account may do this to a user with this database and these roles.
+bool MayManage(const Account& account, Actions actions, std::string_view database, const Roles& roles);
+// The database on which the account needs rights for a role of this database, or of the cluster.
+std::string_view PlaceOfRole(const Account& account, std::string_view database);
 
 // For any request of the API, after its rule has let it pass.
 absl::Status CheckContent(const Account& account, const UserDirectory& users, const google::protobuf::Message& request,
                           const Require& require);
+
+// Whether a request that needs one of these actions changes documents, collections or indexes.
+bool ChangesData(Actions actions);
+// The same for a statement of the gRPC API.
+bool ChangesData(const google::protobuf::Message& statement);
 
 }  // namespace terrane::access

@@ -1,5 +1,6 @@
 #include "access/passwords.h"
 
+#include <openssl/evp.h>
 #include <stringprep.h>
 
 #include <cerrno>
@@ -8,6 +9,9 @@
 #include <fstream>
 #include <memory>
 
+#include "absl/strings/escaping.h"
+#include "access/roles.h"
+#include "access/user_names.h"
 #include "common/status.h"
 #include "document/utf8.h"
 #include "rpc/scram.h"
@@ -16,8 +20,46 @@ namespace terrane::access {
 namespace {
 
 constexpr size_t kLongestPassword = 1024;
+constexpr size_t kSha1Bytes = 20;
+constexpr size_t kMd5Bytes = 16;
+
+const unsigned char* InBytes(std::string_view bytes) {
+  return reinterpret_cast<const unsigned char*>(bytes.data());
+}
+
+// OpenSSL fails here only without memory. To continue would let clients in with a key of zeros.
+template <typename Compute>
+std::string Sha1Result(Compute compute) {
+  std::string result(kSha1Bytes, '\0');
+  if (!compute(reinterpret_cast<unsigned char*>(result.data()))) std::abort();
+  return result;
+}
+
+std::string Sha1(std::string_view bytes) {
+  return Sha1Result([&](unsigned char* out) {
+    return EVP_Digest(bytes.data(), bytes.size(), out, nullptr, EVP_sha1(), nullptr) == 1;
+  });
+}
+
+std::string HmacSha1(std::string_view key, std::string_view bytes) {
+  return Sha1Result([&](unsigned char* out) {
+    return EVP_Q_mac(nullptr, "HMAC", nullptr, "SHA1", nullptr, key.data(), key.size(), InBytes(bytes), bytes.size(),
+                     out, kSha1Bytes, nullptr) != nullptr;
+  });
+}
+
+const v1::PasswordKeys& Sha256KeysOf(const v1::User& user) {
+  return user.keys();
+}
+
+const v1::PasswordKeys& Sha1KeysOf(const v1::User& user) {
+  return user.sha1_keys();
+}
 
 }  // namespace
+
+const Scram kScramSha256{"SCRAM-SHA-256", rpc::kScramKeyBytes, 28, 15'000, rpc::Sha256, rpc::HmacSha256, Sha256KeysOf};
+const Scram kScramSha1{"SCRAM-SHA-1", kSha1Bytes, 16, 10'000, Sha1, HmacSha1, Sha1KeysOf};
 
 absl::StatusOr<std::string> PreparePassword(std::string_view password) {
   if (password.size() > kLongestPassword || !document::IsUtf8(password) ||
@@ -37,20 +79,61 @@ absl::StatusOr<std::string> PreparePassword(std::string_view password) {
 absl::StatusOr<v1::PasswordKeys> MakePasswordKeys(std::string_view password) {
   TERRANE_ASSIGN_OR_RETURN(const std::string prepared, PreparePassword(password));
   v1::PasswordKeys keys;
-  keys.set_salt(rpc::SecretRandomBytes(kSaltBytes));
-  keys.set_iterations(kPasswordIterations);
+  keys.set_salt(rpc::SecretRandomBytes(kScramSha256.salt_bytes));
+  keys.set_iterations(kScramSha256.iterations);
   const rpc::ScramSecrets secrets = rpc::DeriveSecrets(prepared, keys.salt(), keys.iterations());
   keys.set_stored_key(secrets.stored_key);
   keys.set_server_key(secrets.server_key);
   return keys;
 }
 
-absl::Status CheckPasswordKeys(const v1::PasswordKeys& keys) {
-  if (keys.salt().size() == kSaltBytes && keys.iterations() >= rpc::kLeastScramIterations &&
-      keys.stored_key().size() == rpc::kScramKeyBytes && keys.server_key().size() == rpc::kScramKeyBytes) {
-    return absl::OkStatus();
+absl::StatusOr<std::string> DigestForSha1(std::string_view user, std::string_view password) {
+  const std::string text = StrCat(user, ":mongo:", password);
+  std::string digest(kMd5Bytes, '\0');
+  if (EVP_Digest(text.data(), text.size(), reinterpret_cast<unsigned char*>(digest.data()), nullptr, EVP_md5(),
+                 nullptr) != 1)
+    return FailedPrecondition("SCRAM-SHA-1 needs MD5, which this OpenSSL does not offer");
+  return absl::BytesToHexString(digest);
+}
+
+v1::PasswordKeys MakeSha1Keys(std::string_view digest) {
+  v1::PasswordKeys keys;
+  keys.set_salt(rpc::SecretRandomBytes(kScramSha1.salt_bytes));
+  keys.set_iterations(kScramSha1.iterations);
+  const std::string salted = Sha1Result([&](unsigned char* out) {
+    return PKCS5_PBKDF2_HMAC(digest.data(), static_cast<int>(digest.size()), InBytes(keys.salt()),
+                             static_cast<int>(keys.salt().size()), keys.iterations(), EVP_sha1(), kSha1Bytes, out) == 1;
+  });
+  keys.set_stored_key(Sha1(HmacSha1(salted, "Client Key")));
+  keys.set_server_key(HmacSha1(salted, "Server Key"));
+  return keys;
+}
+
+absl::Status CheckPasswordKeys(const v1::PasswordKeys& keys, const Scram& scram) {
+  if (keys.salt().size() != scram.salt_bytes)
+    return InvalidArgument("salt must have ", scram.salt_bytes, " bytes, not ", keys.salt().size());
+  if (keys.iterations() < rpc::kLeastScramIterations || keys.iterations() > rpc::kMostScramIterations) {
+    return InvalidArgument("iterations must be from ", rpc::kLeastScramIterations, " to ", rpc::kMostScramIterations,
+                           ", not ", keys.iterations());
   }
-  return InvalidArgument("the keys of the password are damaged");
+  for (const auto& [field, bytes] :
+       {std::pair("stored_key", keys.stored_key().size()), std::pair("server_key", keys.server_key().size())}) {
+    if (bytes != scram.key_bytes) return InvalidArgument(field, " must have ", scram.key_bytes, " bytes, not ", bytes);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<v1::User> MakeRootUser(std::string_view name, std::string_view password) {
+  v1::User root;
+  root.set_name(FullUserName(name, kAdminDatabase));
+  root.set_database(kAdminDatabase);
+  root.add_roles()->set_kind(v1::UserRole::ADMIN);
+  TERRANE_RETURN_IF_ERROR(CheckUserName(name));
+  TERRANE_RETURN_IF_ERROR(CheckUserName(root.name()));
+  TERRANE_ASSIGN_OR_RETURN(*root.mutable_keys(), MakePasswordKeys(password));
+  TERRANE_ASSIGN_OR_RETURN(const std::string digest, DigestForSha1(name, password));
+  *root.mutable_sha1_keys() = MakeSha1Keys(digest);
+  return root;
 }
 
 absl::StatusOr<std::string> ReadPasswordFile(const std::filesystem::path& file) {

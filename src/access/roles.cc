@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "access/built_in_roles.h"
+#include "access/user_names.h"
 #include "common/collection_name.h"
 #include "common/status.h"
 #include "common/suggest.h"
@@ -191,6 +192,11 @@ absl::Status CheckUserName(std::string_view name) {
     return absl::OkStatus();
   return InvalidArgument("the name of a user has 1 to ", kLongestUserName,
                          " bytes of UTF-8, has no control characters, and does not begin with (");
+}
+
+absl::Status CheckDatabaseOfUser(std::string_view database) {
+  if (database == kExternalDatabase || (IsDatabase(database) && database != "local")) return absl::OkStatus();
+  return InvalidArgument("a user cannot belong to the database \"", Excerpt(database, kLongestDatabase), "\"");
 }
 
 }  // namespace terrane::access

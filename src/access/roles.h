@@ -37,5 +37,7 @@ std::string PrivilegeText(const v1::Privilege& privilege);
 absl::Status CheckRoles(const Roles& roles);
 absl::Status CheckRoleChange(const v1::RoleChange& change);
 absl::Status CheckUserName(std::string_view name);
+// It may be empty.
+absl::Status CheckDatabaseOfUser(std::string_view database);
 
 }  // namespace terrane::access

@@ -1,15 +1,18 @@
 #include "access/user_directory.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_split.h"
+#include "access/mongo_roles.h"
 #include "access/passwords.h"
 #include "common/certificate_setting.h"
 #include "common/status.h"
 #include "common/time_text.h"
+#include "rpc/credentials.h"
 #include "rpc/scram.h"
 #include "rpc/subject_text.h"
 
@@ -35,6 +38,18 @@ SharedAccount AccountOfEveryone() {
   return {SharedAccount(), everyone->get()};
 }
 
+SharedAccount AccountForFirstUser() {
+  auto account = std::make_shared<Account>();
+  account->user.set_database(kAdminDatabase);
+  account->grants = Grants::ForFirstUser();
+  return account;
+}
+
+// A certificate names no database. So it must not open a user that the owner of any database has given the same name.
+bool TakesCertificates(const v1::User& user) {
+  return user.database().empty() || user.database() == kExternalDatabase || user.database() == kAdminDatabase;
+}
+
 // It differs from every message of a login, which begins with "n=".
 std::string TokenMask(std::string_view stored_key, std::string_view user, std::chrono::milliseconds until) {
   return rpc::HmacSha256(stored_key, StrCat("token,", until.count(), ",", user));
@@ -57,30 +72,44 @@ std::string MakeToken(std::string_view user, std::string_view client_key, std::c
 
 void UserDirectory::Apply(const v1::WatchEvent& event) {
   std::lock_guard lock(mutex_);
+  feature_level_ = std::max(feature_level_.load(), event.feature_level());
   if ((event.snapshot() || !event.certificates().empty()) && event.revision() >= revision_of_setting_) {
     revision_of_setting_ = event.revision();
     binds_certificates_ = event.certificates() == kBoundCertificates;
   }
   if ((!event.snapshot() && !event.has_users()) || event.revision() < revision_) return;
   revision_ = event.revision();
+  allows_sha1_ = event.users().allows_sha1();
   auto custom = std::make_shared<CustomRoles>();
   for (const v1::CustomRole& role : event.users().roles()) (*custom)[{role.database(), role.name()}] = role;
   custom_roles_ = custom;
   Accounts next;
   for (const v1::User& user : event.users().users()) {
     const auto before = accounts_.find(user.name());
-    next[user.name()] = std::make_shared<const Account>(
-        Account{user, Grants(user.roles(), *custom),
-                before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0)});
+    next[user.name()] = std::make_shared<const Account>(Account{
+        user,
+        mode_ == LoginMode::kOptional ? AccountOfEveryone()->grants : Grants(user.roles(), *custom, RoleRightsOf(user)),
+        before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0),
+        std::make_shared<const std::string>(UserRolesValue(WithIncluded(user.roles(), *custom)))});
   }
   accounts_ = std::move(next);
-  by_subject_.clear();
-  for (const auto& [name, account] : accounts_) {
-    const std::string subject = rpc::NormalSubject(name);
-    if (!subject.empty() && (subject == name || !by_subject_.contains(subject))) by_subject_[subject] = account;
-  }
+  IndexAccounts();
+  if (!accounts_.empty()) has_had_users_ = true;
   has_users_.store(!accounts_.empty(), std::memory_order_release);
   known_.store(true, std::memory_order_release);
+}
+
+void UserDirectory::IndexAccounts() {
+  by_subject_.clear();
+  by_short_name_.clear();
+  for (const auto& [full_name, account] : accounts_) {
+    const std::string name = ShortUserName(account->user);
+    if (!by_short_name_.emplace(name, account).second) by_short_name_[name] = nullptr;
+    const std::string subject = TakesCertificates(account->user) ? rpc::NormalSubject(name) : "";
+    if (subject.empty()) continue;
+    SharedAccount& bound = by_subject_[subject];
+    if (bound == nullptr || (subject == name && ShortUserName(bound->user) != name)) bound = account;
+  }
 }
 
 SharedAccount UserDirectory::Find(std::string_view name) const {
@@ -89,12 +118,41 @@ SharedAccount UserDirectory::Find(std::string_view name) const {
   return found == accounts_.end() ? nullptr : found->second;
 }
 
+SharedAccount UserDirectory::FindIn(std::string_view name, std::string_view database) const {
+  for (const std::string_view owner : {database, std::string_view()}) {
+    SharedAccount account = Find(FullUserName(name, owner));
+    if (account != nullptr && account->user.database() == owner) return account;
+  }
+  return nullptr;
+}
+
+SharedAccount UserDirectory::Resolve(std::string_view name) const {
+  if (SharedAccount exact = Find(name)) return exact;
+  if (SharedAccount of_admin = FindIn(name, kAdminDatabase)) return of_admin;
+  std::lock_guard lock(mutex_);
+  const auto found = by_short_name_.find(name);
+  return found == by_short_name_.end() ? nullptr : found->second;
+}
+
+std::vector<SharedAccount> UserDirectory::All() const {
+  std::lock_guard lock(mutex_);
+  std::vector<SharedAccount> all;
+  all.reserve(accounts_.size());
+  for (const auto& [name, account] : accounts_) all.push_back(account);
+  return all;
+}
+
+MongoName UserDirectory::MongoNameOf(std::string_view name) const {
+  const SharedAccount account = Find(name);
+  return account != nullptr ? access::MongoNameOf(account->user) : MongoName{std::string(name), kAdminDatabase};
+}
+
 std::shared_ptr<const CustomRoles> UserDirectory::custom_roles() const {
   std::lock_guard lock(mutex_);
   return custom_roles_;
 }
 
-v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name) const {
+v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name, const Scram& scram) const {
   std::string secret = "decoy";
   {
     std::lock_guard lock(mutex_);
@@ -105,8 +163,8 @@ v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name) const {
     }
   }
   v1::PasswordKeys keys;
-  keys.set_salt(rpc::HmacSha256(secret, name).substr(0, kSaltBytes));
-  keys.set_iterations(kPasswordIterations);
+  keys.set_salt(scram.hmac(secret, name).substr(0, scram.salt_bytes));
+  keys.set_iterations(scram.iterations);
   return keys;
 }
 
@@ -132,10 +190,17 @@ absl::StatusOr<frames::Origin::Proof> UserDirectory::CheckToken(std::string_view
   return frames::Origin::Proof{name, stored_key, until};
 }
 
+absl::StatusOr<SharedAccount> UserDirectory::WithoutLogin(const frames::Origin& origin) const {
+  if (mode_ != LoginMode::kRequired) return AccountOfEveryone();
+  if (has_had_users_) return Unauthenticated("this server needs a login, but its last user was dropped; restart it");
+  if (rpc::IsLoopback(origin.address) || origin.address.starts_with("[::ffff:127.")) return AccountForFirstUser();
+  return Unauthenticated("this server needs a login, but has no user yet; create one through localhost");
+}
+
 absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin& origin) const {
   using frames::Holder;
   if (!origin.certificate) {
-    if (!HasUsers() && !needs_certificate_) return AccountOfEveryone();
+    if (!IsClosed() && !needs_certificate_) return WithoutLogin(origin);
     if (HasUsers())
       return Unauthenticated("this cluster needs a login: give a user and a password, or a client certificate");
     return Unauthenticated("this cluster has no users yet, so it needs a client certificate");
@@ -143,13 +208,19 @@ absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin&
   const auto& [name, holder, subject, organization] = *origin.certificate;
   if (holder == Holder::kShard || holder == Holder::kMetadata)
     return Unauthenticated("the certificate of a ", NameOf(holder), " process is no login; use that of a client");
-  if (!HasUsers()) return AccountOfEveryone();
+  if (!HasUsers()) return WithoutLogin(origin);
   if (holder == Holder::kNode || holder == Holder::kProxy) return AccountOfPeer(origin);
   // An authority may have given the same common name to anyone. Only the kind says that a user of Terrane is meant.
   const bool name_counts = holder == Holder::kClient || !binds_certificates();
+  if (name_counts) {
+    if (SharedAccount exact = Find(name)) return exact;
+    for (const char* database : {kExternalDatabase, kAdminDatabase}) {
+      if (SharedAccount named = FindIn(name, database)) return named;
+    }
+  }
   std::lock_guard lock(mutex_);
-  if (const auto named = accounts_.find(name); name_counts && named != accounts_.end()) return named->second;
   if (const auto bound = by_subject_.find(subject); bound != by_subject_.end()) return bound->second;
+  if (mode_ == LoginMode::kOptional) return AccountOfEveryone();
   if (name_counts) return Unauthenticated("the certificate is for \"", name, "\", and there is no user of this name");
   return Unauthenticated("the certificate is for \"", subject, "\", and there is no user of this name. Its CN alone ",
                          "counts only with OU=terrane-client, because ", kCertificatesSetting, " is bound");
@@ -157,12 +228,20 @@ absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin&
 
 absl::StatusOr<SharedAccount> UserDirectory::Identify(frames::Origin* origin) const {
   if (!HasUsers() || (!origin->proof && origin->token.empty())) return ByCertificate(*origin);
+  absl::StatusOr<SharedAccount> account = ByPassword(origin);
+  if (!account.ok() && mode_ == LoginMode::kOptional) return ByCertificate(*origin);
+  return account;
+}
+
+absl::StatusOr<SharedAccount> UserDirectory::ByPassword(frames::Origin* origin) const {
   if (!origin->proof) {
     TERRANE_ASSIGN_OR_RETURN(origin->proof, CheckToken(origin->token));
   }
   const frames::Origin::Proof& proof = *origin->proof;
   SharedAccount account = Find(proof.user);
-  if (account == nullptr || account->user.keys().stored_key() != proof.stored_key) return LoginHasEnded();
+  if (account == nullptr) return LoginHasEnded();
+  const bool by_sha1 = AllowsSha1() && account->user.sha1_keys().stored_key() == proof.stored_key;
+  if (!by_sha1 && account->user.keys().stored_key() != proof.stored_key) return LoginHasEnded();
   if (clock_.Wall() <= proof.until) return account;
   return Unauthenticated("the login expired on ", UtcText(proof.until), ", and the clock of this proxy says ",
                          UtcText(clock_.Wall()), "; log in again");

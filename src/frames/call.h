@@ -115,6 +115,9 @@ class Call {
   // A hash that tells users apart, so that their long requests take turns. Set it before the work begins.
   uint32_t user() const { return user_; }
   void SetUser(uint32_t user) const { user_ = user; }
+  // The value of $$USER_ROLES in views, as a BSON array. Null: there is no user. Set it before the work begins.
+  const std::shared_ptr<const std::string>& user_roles() const { return user_roles_; }
+  void SetUserRoles(std::shared_ptr<const std::string> roles) const { user_roles_ = std::move(roles); }
   // For the gate.
   void Begin(std::unique_ptr<Visit> visit) { visit_ = std::move(visit); }
   // Null: no gate watches this call.
@@ -139,6 +142,7 @@ class Call {
   mutable Waivers waivers_;
   mutable uint64_t id_ = 0;
   mutable uint32_t user_ = 0;
+  mutable std::shared_ptr<const std::string> user_roles_;
   std::unique_ptr<Visit> visit_;
 };
 

@@ -39,6 +39,7 @@ class Node : public migration::MetadataGateway {
     ReplicaId replica{1};
     uint32_t feature_level = kFeatureLevel;    // of this program; other values are for tests
     std::optional<v1::User> first_admin = {};  // of a new cluster
+    bool users_like_mongod = false;            // none needs to be an administrator; a new cluster allows SCRAM-SHA-1
     bool balances_new_cluster = false;
     bool expects_shard = false;           // one of this process is about to register
     HybridClock* hybrid_clock = nullptr;  // that calls carry; null: its own

@@ -3,9 +3,11 @@
 #include <charconv>
 
 #include "absl/strings/str_join.h"
+#include "access/login_mode.h"
 #include "balancer/policy.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "metadata/health/last_backup.h"
@@ -42,6 +44,16 @@ absl::Status CheckCompatibility(const std::string& value) {
 absl::Status CheckAnyOrBound(const std::string& value) {
   if (value == kAnyCertificates || value == kBoundCertificates) return absl::OkStatus();
   return InvalidArgument("must be any or bound, not \"", value, "\"");
+}
+
+absl::Status CheckReadConcern(const std::string& value) {
+  if (value == "local" || value == "available" || value == "majority") return absl::OkStatus();
+  return InvalidArgument("must be local, available or majority, not \"", value, "\"");
+}
+
+absl::Status CheckWriteConcern(const std::string& value) {
+  if (value == "majority" || CheckNumber<1, 5>(value).ok()) return absl::OkStatus();
+  return InvalidArgument("must be majority or a number from 1 to 5, not \"", value, "\"");
 }
 
 absl::Status CheckWindow(const std::string& value) {
@@ -119,6 +131,10 @@ const std::vector<Setting>& Settings() {
        CheckNumber<0, 1'000'000'000>},
       {balancer::kDiskWarningSetting, StrCat(kPolicy.disk_warn_percent),
        "From how much of a disk on terrane status warns, 1 to 100.", CheckNumber<1, 100>},
+      {kReadConcernSetting, "", "The read concern of drivers that name none: local, available or majority.",
+       CheckReadConcern},
+      {kWriteConcernSetting, "majority", "The w of drivers that name none: majority, or 1 to 5.", CheckWriteConcern},
+      {kWriteTimeoutSetting, "0", "The wtimeout of drivers that name no w. 0: none.", CheckNumber<0, INT32_MAX>},
       {migration::kGiveUpSetting, StrCat(kUsual.give_up.count()),
        "After how many seconds without an answer a move gives up a shard, 1 to 86400.", CheckNumber<1, 86'400>},
       {migration::kGovernorSetting, "on", "Whether moves slow down when they delay requests, on or off.", CheckOnOrOff},
@@ -142,8 +158,11 @@ const std::vector<Setting>& Settings() {
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {kCertificatesSetting, kAnyCertificates,
        "Which certificates without a kind count: any, or only those bound to a user or node.", CheckAnyOrBound},
+      {access::kSha1Setting, "off", "Whether drivers may log in with SCRAM-SHA-1, on or off.", CheckOnOrOff},
       {std::string(migration::kPauseAtSetting), "", "For tests: the stage in which moves wait.", CheckPause,
        /*hidden=*/true},
+      {kWriteLocksSetting, "", "The locks of db.fsyncLock(). Writes wait until it is empty.",
+       [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
   };
   return *settings;
 }

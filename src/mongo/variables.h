@@ -9,6 +9,8 @@
 
 namespace terrane::mongo {
 
+// Whether it has `let`, or may use $$USER_ROLES or $$CLUSTER_TIME.
+bool HasVariables(Command& command);
 // Sets command.variables.
 Task ComputeVariables(Command& command, std::string_view let);
 

@@ -147,7 +147,11 @@ std::optional<Value> Variables::Replacement(ValueView text) {
   added_bytes_ += found->second.view().bytes().size();
   if (added_bytes_ > document::kMaxDocumentBytes) return std::nullopt;
   if (name == path) return found->second;
-  const Builder let = Builder().Append("vars", Builder().Append(name, found->second)).Append("in", text);
+  // $let cannot define a variable of the system, whose name begins with a capital.
+  const std::string_view prefix = !name.empty() && name.front() >= 'A' && name.front() <= 'Z' ? "system" : "";
+  const Builder let = Builder()
+                          .Append("vars", Builder().Append(StrCat(prefix, name), found->second))
+                          .Append("in", StrCat("$$", prefix, path));
   return Value(Type::kDocument, Builder().Append("$let", let).Finish());
 }
 

@@ -40,6 +40,9 @@ inline void DefineProxyLimits(CommandLine* line, proxy::ProxyServerOptions* opti
   };
   line->Add("audit-log", "DIR/audit.log", take_audit_log,
             "File for administrative commands and refused logins, or off");
+  line->Add("audit-logins", &options->audited.logins, "The audit log also records the logins that succeed");
+  line->Add("audit-access", &options->audited.places,
+            "It also records each request for these documents, such as shop.orders,bank or *");
 }
 
 // Call it after the settings are read.
@@ -55,7 +58,7 @@ inline RunningServer WithProxy(proxy::ProxyServer* proxy, RunningServer server) 
   server.readiness.emplace_back([proxy] { return proxy->Ready(); });
   server.before_stop.emplace_back([proxy](MonotonicTime until) { proxy->AwaitRequests(until); });
   server.console = console::MakeConsole(proxy->entrance());
-  server.has_users = [guard = proxy->entrance().guard] { return guard->users().HasUsers(); };
+  server.has_users = [guard = proxy->entrance().guard] { return guard->users().IsClosed(); };
   server.interrupt = [proxy] { proxy->Interrupt(); };
   return server;
 }

@@ -152,6 +152,41 @@ TEST_F(LoginTest, IdentifiesByCertificateWhenThereIsNoToken) {
   EXPECT_THAT(Identify({}), HasSubstr("needs a login"));
 }
 
+TEST_F(LoginTest, OpensAUserOfADatabaseOnlyToACertificateWithItsFullName) {
+  v1::User app = UserWith("app@shop", {"read"});
+  app.set_database("shop");
+  users_.Apply(SnapshotWith(2, {app, UserWith("app@bank", {"read"})}));
+  EXPECT_THAT(Identify({.certificate = {{"app", frames::Holder::kClient}}}), HasSubstr("no user of this name"));
+  EXPECT_EQ(Identify({.certificate = {{"app@shop", frames::Holder::kClient}}}), "app@shop");
+  EXPECT_EQ(users_.FindIn("app", "bank"), nullptr) << "app@bank is a user of the cluster";
+}
+
+TEST(LoginModeTest, LetsOnlyLoopbackCreateOnlyTheFirstUser) {
+  UserDirectory users(false, Clock::System(), LoginMode::kRequired);
+  users.Apply(SnapshotWith(1, {}));
+  frames::Origin near{.address = "127.0.0.1:5"};
+  frames::Origin far{.address = "192.0.2.1:5"};
+  EXPECT_FALSE(users.Identify(&far).ok());
+  const Grants grants = users.Identify(&near).value()->grants;
+  EXPECT_TRUE(grants.Allow({action::kCreateUser, "admin"}));
+  EXPECT_FALSE(grants.Allow({action::kCreateUser, "shop"}));
+  EXPECT_FALSE(grants.Allow({action::kFind | action::kWrites, "", "", Need::Kind::kSomewhere}));
+  users.Apply(SnapshotWith(2, {UserWith("ann", {"admin"})}));
+  EXPECT_FALSE(users.Identify(&near).ok());
+  users.Apply(SnapshotWith(3, {}));
+  EXPECT_FALSE(users.Identify(&near).ok());
+}
+
+TEST(LoginModeTest, LimitsNoClientWhileLoginsAreOptional) {
+  UserDirectory users(false, Clock::System(), LoginMode::kOptional);
+  users.Apply(SnapshotWith(1, {UserWith("ann", {"read:shop"})}));
+  frames::Origin stranger;
+  frames::Origin dropped{.proof = {{"bob", "key"}}};
+  EXPECT_TRUE(users.Identify(&stranger).value()->grants.AllowAll());
+  EXPECT_TRUE(users.Identify(&dropped).value()->grants.AllowAll());
+  EXPECT_TRUE(users.Find("ann")->grants.AllowAll());
+}
+
 TEST(PasswordTest, IsTheSameHoweverItIsComposed) {
   EXPECT_EQ(PreparePassword("I\u00adX").value(), "IX");
   EXPECT_EQ(PreparePassword("a\u0308").value(), "\u00e4");

@@ -4,6 +4,7 @@
 
 #include "cutover/mongodb/copier.h"
 #include "cutover/mongodb/pace.h"
+#include "cutover/mongodb/shadow/command.h"
 #include "cutover/mongodb/shadow/read.h"
 #include "cutover/mongodb/users.h"
 #include "document/extended_json.h"
@@ -150,13 +151,33 @@ TEST(TranslateUsersTest, AsksBeforeItWidensOrMergesALogin) {
       Bsons(StrCat(R"({"db": "a", "user": "ann", "roles": [{"role": "read", "db": "a"}], )", kScram, "}",
                    R"({"db": "b", "user": "ann", )", kScram, "}", R"({"db": "a", "user": "old"})",
                    R"({"db": "a", "user": "near", "authenticationRestrictions": [{}], )", kScram, "}"));
-  const UserCopies copies = TranslateUsers(entries, Plan{}, "", {});
+  const UserCopies copies = TranslateUsers(entries, Plan{}, "", {.has_databases = false});
   ASSERT_EQ(copies.users.size(), 1);
-  EXPECT_EQ(copies.users[0].credentials().salt(), "\1\2");
+  EXPECT_EQ(copies.users[0].keys().salt(), "\1\2");
   EXPECT_EQ(copies.users[0].roles(0).database(), "a");
   const auto says = [](const char* text) { return ::testing::Field(&Finding::text, HasSubstr(text)); };
   EXPECT_THAT(copies.findings, ElementsAre(says("user b.ann: Terrane cannot tell it from the user a.ann"),
                                            says("SCRAM-SHA-256"), says("authenticationRestrictions")));
+  const auto is = [](const char* name) { return ::testing::Property(&v1::User::name, name); };
+  EXPECT_THAT(TranslateUsers(entries, Plan{}, "", {}).users, ElementsAre(is("ann@a"), is("ann@b")));
+}
+
+TEST(ShadowCommandTest, TakesNothingThatServersSend) {
+  for (const char* entry : {R"({"ns": "admin.$cmd", "command": {"replSetHeartbeat": "rs"}})",
+                            R"({"ns": "local.oplog.rs", "command": {"find": "oplog.rs", "tailable": true}})",
+                            R"({"ns": "shop.a", "command": {"findAndModify": "a", "lsid": {}, "shardVersion": {}}})",
+                            R"({"ns": "shop.$cmd", "command": "unrecognized"})", "{}"}) {
+    EXPECT_FALSE(ShadowCommand::Of(Bson(entry), Plan())) << entry;
+  }
+}
+
+TEST(ShadowCommandTest, GivesAnOperationOfBulkWriteItsCommand) {
+  const std::string entry = Bson(R"({"ns": "shop.a", "command": {"delete": 3, "filter": {"$expr": "$$x.y"}}})");
+  const ShadowCommand rebuilt = ShadowCommand::Of(entry, Plan()).value();
+  EXPECT_EQ(rebuilt.database, "admin");
+  EXPECT_EQ(rebuilt.shape, R"(shop.a delete {"$expr": ?})");
+  EXPECT_EQ(rebuilt.command, Bson(R"({"bulkWrite": 1, "ops": [{"delete": 0, "filter": {"$expr": "$$x.y"}}],
+                                      "nsInfo": [{"ns": "shop.a"}], "let": {"x": null}})"));
 }
 
 TEST(ShadowReadTest, TakesNothingThatWritesOrWaits) {

@@ -59,32 +59,40 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
 }
-# Names, and the value of their first field. They run in the database shop.
+# Names, and the value of their first field. They run in the database shop, unless they are only for admin.
 MONGO: dict[str, list[tuple[str, Any]]] = {
-    "nothing": [("hello isMaster ping buildInfo connectionStatus whatsmyuri saslStart saslContinue", 1), ("endSessions", [])],
+    "nothing": [("hello isMaster ping buildInfo connectionStatus whatsmyuri getnonce saslStart saslContinue isdbgrid", 1),
+                ("endSessions", [])],
     "a login": [("listDatabases listCommands getParameter getLog getDefaultRWConcern startSession refreshSessions killSessions "
-                 "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser rolesInfo", 1)],
+                 "killCursors usersInfo currentOp killOp commitTransaction abortTransaction updateUser rolesInfo terraneCheck", 1)],
     "read:shop": [("find aggregate count distinct explain listCollections listIndexes dbStats collStats", "none"),
-                  ("getMore", Int64(1)), ("dataSize", "shop.none"), ("filemd5", 1)],
+                  ("getMore", Int64(1)), ("dataSize", "shop.none"), ("filemd5 dbHash", 1)],
     "readWrite:shop": [("insert update delete findAndModify create collMod drop createIndexes dropIndexes dropDatabase", ""),
-                       ("renameCollection", "shop.none"), ("bulkWrite", 1)],
-    "admin:shop": [("enableSharding", "shop"), ("profile", -1), ("compact validate", "none"),
+                       ("renameCollection", "shop.none"), ("bulkWrite", 1), ("convertToCapped cloneCollectionAsCapped", "none")],
+    "admin:shop": [("enableSharding", "shop"), ("profile", -1), ("validateDBMetadata", 1),
+                   ("compact validate reIndex planCacheClear planCacheClearFilters planCacheListFilters", "none"),
                    ("shardCollection reshardCollection abortReshardCollection split refineCollectionShardKey unshardCollection "
                     "abortUnshardCollection analyzeShardKey splitVector mergeChunks mergeAllChunksOnShard balancerCollectionStatus",
                     "shop.none")],
-    "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts", 1)],
-    "admin": [("balancerStart balancerStop", 1),
+    "read": [("listShards balancerStatus serverStatus replSetGetStatus hostInfo getCmdLineOpts getDiagnosticData", 1)],
+    "admin": [("balancerStart balancerStop", 1), ("getShardVersion", "shop.none"), ("killAllSessionsByPattern", []),
+              ("shardingState flushRouterConfig getShardMap checkMetadataConsistency replSetGetConfig replSetReconfig replSetStepDown "
+               "replSetFreeze replSetInitiate setDefaultRWConcern setFeatureCompatibilityVersion fsync fsyncUnlock shutdown top "
+               "connPoolStats setParameter logRotate", 1),
               ("abortMoveCollection moveRange movePrimary clearJumboFlag configureCollectionBalancing addShardToZone "
                "removeShardFromZone updateZoneKeyRange addShard removeShard", "shop.none"),
               ("moveChunk moveCollection createUser grantRolesToUser revokeRolesFromUser dropUser", "none"),
               ("createRole updateRole dropRole grantPrivilegesToRole grantRolesToRole revokePrivilegesFromRole revokeRolesFromRole",
                "read"),
-              ("dropAllRolesFromDatabase _mergeAuthzCollections", 1), ("killAllSessions applyOps", []), ("killSessions", [])],
+              ("dropAllRolesFromDatabase dropAllUsersFromDatabase invalidateUserCache _mergeAuthzCollections", 1),
+              ("killAllSessions applyOps", []), ("killSessions", [])],
 }
 # Without these fields, a command would end before it says what it changes.
 FIELDS: dict[str, dict[str, Any]] = {
     "bulkWrite": {"nsInfo": [{"ns": "shop.none"}], "ops": [{"delete": 0, "filter": {}}]}, "createUser": {"pwd": "x", "roles": ["none"]},
     "createRole": {"privileges": [], "roles": []}, "updateRole": {"roles": []},
+    "cloneCollectionAsCapped": {"toCollection": "capped", "size": 1},
+    "validateDBMetadata": {"apiParameters": {"version": "1"}, "db": "shop"},
     **{name: {"roles": ["none"]} for name in "grantRolesToUser revokeRolesFromUser grantRolesToRole revokeRolesFromRole".split()},
     **{name: {"privileges": []} for name in ("grantPrivilegesToRole", "revokePrivilegesFromRole")}}
 CLI = {
@@ -120,9 +128,10 @@ def check_grpc(cluster: Cluster) -> None:
 
 def check_mongo(cluster: Cluster) -> None:
     clients = {user: cluster.mongo(user) for user in USERS}
+    known = clients["admin"].admin.command("listCommands")["commands"]
 
     def is_allowed(user: str, name: str, value: Any) -> bool:
-        database = "admin" if name.endswith(("bulkWrite", "Transaction", "RWConcern")) else "shop"
+        database = "admin" if known[name]["adminOnly"] else "shop"
         try:
             clients[user][database].command(name, value, **FIELDS.get(name, {}))
         except OperationFailure as error:
@@ -135,7 +144,7 @@ def check_mongo(cluster: Cluster) -> None:
             for name in names.split():
                 tried.add(name)
                 check_row("MongoDB", name, need, lambda user: is_allowed(user, name, value))
-    assert tried == set(clients["admin"].admin.command("listCommands")["commands"])
+    assert tried == set(known), tried ^ set(known)
 
 
 def check_cli(cluster: Cluster) -> None:
@@ -195,7 +204,7 @@ def check_pipelines(cluster: Cluster) -> None:
 def check_applications(cluster: Cluster) -> None:
     """Users that a driver has made, with a password and with a certificate. They lose their rights at once."""
     admin = cluster.mongo("admin")
-    admin.shop.command("createUser", "app", pwd=PASSWORD, roles=["readWrite"])
+    admin.admin.command("createUser", "app", pwd=PASSWORD, roles=[{"role": "readWrite", "db": "shop"}])
     admin.other.secrets.insert_one({"_id": 1})
     app = cluster.mongo("app")
     with app.start_session() as session:

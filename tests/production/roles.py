@@ -18,6 +18,8 @@ from mongodb_servers import mongodb_servers  # noqa: E402
 BUILT_IN = [("shop", "dbAdmin"), ("shop", "userAdmin"),
             *(("admin", name) for name in ("dbAdminAnyDatabase userAdminAnyDatabase clusterMonitor clusterManager hostManager "
                                            "clusterAdmin backup restore").split())]
+# These give other rights to the users of the cluster, which rights.py covers.
+OF_DATA = [("shop", "read"), ("shop", "readWrite"), ("shop", "dbOwner"), ("admin", "readAnyDatabase"), ("admin", "readWriteAnyDatabase")]
 
 
 def privilege(collection: str, *actions: str) -> Any:
@@ -48,8 +50,9 @@ COMMANDS: list[tuple[str, Any]] = [
         {"createRole": "made", "privileges": [], "roles": []}, {"grantPrivilegesToRole": "made", "privileges": [privilege("a", "find")]},
         {"createUser": "made", "pwd": "x", "roles": ["read"]}, {"grantRolesToUser": "made", "roles": ["readWrite"]},
         {"grantRolesToUser": "made", "roles": [{"role": "root", "db": "admin"}]}, {"updateUser": "made", "pwd": "y"}, {"dropUser": "made"},
-        {"dropRole": "made"})),
+        {"dropRole": "made"}, {"dbHash": 1}, {"planCacheClear": "orders"}, {"dropAllUsersFromDatabase": 1})),
     *(("admin", command) for command in ({"serverStatus": 1}, {"hostInfo": 1}, {"killAllSessions": []}, {"getCmdLineOpts": 1},
+                                         {"top": 1}, {"connPoolStats": 1}, {"invalidateUserCache": 1},
                                          {"renameCollection": "shop.secrets", "to": "shop.few"})),
     ("empty", {"dropDatabase": 1})]
 
@@ -60,12 +63,14 @@ LOOKS_AT_CLUSTER = """Diagnostics/SurveyReplicas
 DB_ADMIN = """Cluster/Check Cluster/Compact Cluster/ListChunks Collections/Configure Collections/Create Collections/CreateIndex
     Collections/CreateUnsharded Collections/Drop Collections/DropIndex Collections/ListIndexes Collections/Rename Collections/ShowResharding
     Workload/ListQueries collMod collStats compact create createIndexes dbStats drop dropDatabase dropIndexes getMore listCollections
-    listIndexes profile renameCollection validate Workload/ListQueryBlocks """
+    listIndexes profile renameCollection validate Workload/ListQueryBlocks convertToCapped reIndex validateDBMetadata
+    planCacheClear planCacheClearFilters planCacheListFilters """
 USER_ADMIN = """Users/List createRole createUser dropAllRolesFromDatabase dropRole grantPrivilegesToRole grantRolesToRole grantRolesToUser
-    revokePrivilegesFromRole revokeRolesFromRole revokeRolesFromUser updateRole """
-ALL_USERS = USER_ADMIN + "Backups/RestoreUsers Users/ChangeRole Users/Create Users/Drop Users/Update _mergeAuthzCollections dropUser "
+    revokePrivilegesFromRole revokeRolesFromRole revokeRolesFromUser updateRole dropUser dropAllUsersFromDatabase """
+ALL_USERS = USER_ADMIN + "Backups/RestoreUsers Users/ChangeRole Users/Create Users/Drop Users/Update _mergeAuthzCollections "
 MONITOR = LOOKS_AT_CLUSTER + """Collections/ListIndexes Workload/ListIndexUses Workload/ListQueries collStats dbStats getCmdLineOpts
-    Diagnostics/InspectProcess getMore hostInfo profile replSetGetStatus serverStatus """
+    Diagnostics/InspectProcess getMore hostInfo profile replSetGetStatus serverStatus getDiagnosticData top connPoolStats
+    shardingState getShardMap getShardVersion replSetGetConfig """
 MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNode Cluster/ChangeReplica Cluster/DecideMigration
     Cluster/FinishUpgrade Cluster/MoveChunk Cluster/PauseMigration Cluster/SetSetting Cluster/SplitChunk Cluster/StepDown Cluster/Verify
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
@@ -74,20 +79,22 @@ MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNod
     updateZoneKeyRange analyzeShardKey refineCollectionShardKey unshardCollection abortUnshardCollection abortMoveCollection movePrimary
     moveRange mergeChunks mergeAllChunksOnShard splitVector clearJumboFlag configureCollectionBalancing balancerCollectionStatus
     abortReshardCollection balancerStart balancerStop enableSharding moveChunk moveCollection replSetGetStatus reshardCollection
-    shardCollection split Workload/BlockQuery Workload/UnblockQuery """
-HOST_MANAGER = "Cluster/Compact compact killAllSessions "
+    shardCollection split Workload/BlockQuery Workload/UnblockQuery flushRouterConfig checkMetadataConsistency replSetGetConfig
+    replSetReconfig replSetStepDown replSetFreeze replSetInitiate setDefaultRWConcern setFeatureCompatibilityVersion """
+HOST_MANAGER = """Cluster/Compact compact killAllSessions killAllSessionsByPattern invalidateUserCache flushRouterConfig fsync
+    fsyncUnlock shutdown setParameter logRotate """
 REACH = {
     "dbAdmin": DB_ADMIN, "dbAdminAnyDatabase": DB_ADMIN + "Workload/ResetQueries",
-    "userAdmin": USER_ADMIN, "userAdminAnyDatabase": ALL_USERS,
+    "userAdmin": USER_ADMIN, "userAdminAnyDatabase": ALL_USERS + "invalidateUserCache",
     "clusterMonitor": MONITOR, "clusterManager": MANAGER, "hostManager": HOST_MANAGER,
     "clusterAdmin": MONITOR + MANAGER + HOST_MANAGER + "Collections/Drop dropDatabase",
     "backup": LOOKS_AT_CLUSTER + """Backups/GetCatalog Backups/NoteBackup Backups/ReadChunks Changes/Read Collections/ListIndexes
         Documents/Aggregate Documents/Count Documents/Distinct Documents/Explain Documents/Find Documents/FindOne Documents/FindSorted
         Transactions/Run Users/List Workload/ListQueries aggregate collStats count dataSize distinct explain filemd5 find getMore
-        listCollections listIndexes serverStatus""",
+        listCollections listIndexes serverStatus getDiagnosticData""",
     "restore": ALL_USERS + """Collections/Configure Collections/Create Collections/CreateIndex Collections/CreateUnsharded Collections/Drop
         Documents/BulkWrite Documents/Insert Transactions/Apply Transactions/Run collMod create createIndexes drop insert listCollections
-        renameCollection"""}
+        renameCollection convertToCapped"""}
 
 
 def start_mongodb(site: Site) -> str:
@@ -108,7 +115,7 @@ def add_roles_and_users(admin: Any) -> list[str]:
         admin.shop.command("createRole", name, privileges=privileges, roles=[])
     admin.admin.command("createRole", "senior", privileges=[{"resource": {"cluster": True}, "actions": ["serverStatus"]}],
                         roles=[{"role": "clerk", "db": "shop"}, {"role": "indexer", "db": "shop"}])
-    roles = [*BUILT_IN, *(("shop", name) for name in CUSTOM), ("admin", "senior")]
+    roles = [*BUILT_IN, *OF_DATA, *(("shop", name) for name in CUSTOM), ("admin", "senior")]
     for database, name in roles:
         admin.admin.command("createUser", name, pwd=PASSWORD, roles=[{"role": name, "db": database}], mechanisms=["SCRAM-SHA-256"])
     for collection in ("orders", "secrets", "log"):
@@ -129,11 +136,12 @@ def reach_of_each_command(cluster: Cluster, user: str) -> set[str]:
     """Of all commands in both interfaces, those that a mere login does not allow, but the user's role does."""
     client, driver = GrpcClient(cluster.site, cluster.proxy), cluster.mongo(user)
     client.log_in(user)
+    known = driver.admin.command("listCommands")["commands"]
     beyond = [need for need in GRPC if need not in ("nothing", "a login")]
     return {name for need in beyond for names, request in GRPC[need] for name in names.split()
             if client.code(name, request) != "PERMISSION_DENIED"} | {
         name for need in beyond for names, value in MONGO[need] for name in names.split() if name != "killSessions"
-        and code_of(driver, "admin" if name == "bulkWrite" else "shop", {name: value, **FIELDS.get(name, {})}) != 13}
+        and code_of(driver, "admin" if known[name]["adminOnly"] else "shop", {name: value, **FIELDS.get(name, {})}) != 13}
 
 
 def allow_what_mongodb_allows(site: Site) -> None:
@@ -144,7 +152,9 @@ def allow_what_mongodb_allows(site: Site) -> None:
     differences = []
     for user in users:
         clients = [mongodb_client(site, uri, user), cluster.mongo(user)]
-        for database, command in COMMANDS:
+        changes_of_users = [("admin", {"updateUser": name, field: value}) for name in (user, "clerk")
+                            for field, value in (("customData", {"a": 1}), ("mechanisms", ["SCRAM-SHA-256"]))]
+        for database, command in [*COMMANDS, *changes_of_users]:
             theirs, ours = (code_of(client, database, command) != 13 for client in clients)
             if theirs != ours:
                 differences.append((user, str(command), ours))
@@ -165,6 +175,7 @@ def change_at_once_and_survive_a_restore(site: Site) -> None:
     listed = json.loads(site.run("collection", "list", "--json", *cluster.login("clerk")))["collections"]
     assert [info["collection"]["name"] for info in listed] == ["shop.orders"]
     site.run("index", "list", "shop.orders", *cluster.login("clusterMonitor"))
+    assert code_of(cluster.mongo("clusterMonitor"), "local", {"find": "startup_log"}) == 0
     cursor = clerk.shop.orders.find(batch_size=2)
     assert len([next(cursor), next(cursor)]) == 2
     site.refused("does not have find:shop; it has", "role", "revoke", "clerk:shop", "--privilege", "find:shop", "--dir", "cluster")
@@ -176,11 +187,12 @@ def change_at_once_and_survive_a_restore(site: Site) -> None:
     assert info["privileges"] == [privilege("orders", "collStats", "insert")] and privilege("few", "find") in info["inheritedPrivileges"]
 
     for code, command in ((51002, {"createRole": "clerk", "privileges": [], "roles": []}), (31, {"dropRole": "none"}),
-                          (49, {"grantRolesToRole": "viewer", "roles": ["clerk"]}), (31, {"grantRolesToUser": "clerk", "roles": ["none"]}),
+                          (49, {"grantRolesToRole": "viewer", "roles": ["clerk"]}), (11, {"grantRolesToUser": "clerk", "roles": ["read"]}),
                           (49, {"grantRolesToRole": "viewer", "roles": [{"role": "root", "db": "admin"}]}),
                           (2, {"createRole": "x", "privileges": [privilege("", "fly")], "roles": []}),
                           (2, {"createRole": "dbAdmin", "privileges": [], "roles": []})):
         assert code_of(admin, "shop", command) == code, command
+    assert code_of(admin, "admin", {"grantRolesToUser": "clerk", "roles": ["none"]}) == 31
     site.refused("Did you mean clerk:shop?", "user", "grant", "clerk", "clark:shop", "--dir", "cluster")
     cluster.run("role", "drop", "viewer:shop")
     expect_code(13, clerk.shop.few.find_one)
@@ -196,6 +208,7 @@ def come_with_a_dump(site: Site) -> None:
     theirs = mongodb_client(site, uri, "admin")
     users = add_roles_and_users(theirs)
     theirs.shop.orders.create_index("a")
+    theirs.shop.command("createUser", "senior", pwd="another", roles=["read"])
     subprocess.run(["mongodump", "--uri", uri, "--username=admin", f"--password={PASSWORD}"], cwd=site.work, check=True)
 
     def restore(cluster: Cluster, *words: str) -> "subprocess.CompletedProcess[str]":
@@ -213,4 +226,5 @@ def come_with_a_dump(site: Site) -> None:
         assert {user["name"] for user in cluster.ask("user", "list")["users"]} == {"admin", "loader", *users}
         assert list(cluster.mongo("senior").shop.orders.index_information()) == ["_id_", "a_1"]
         expect_code(13, cluster.mongo("senior").shop.secrets.find_one)
+        assert cluster.mongo("senior", authSource="shop", password="another").shop.secrets.find_one()
         cluster.run("user", "grant", "senior", "read:shop")

@@ -65,7 +65,7 @@ async function refreshAll() {
   const seesCluster = me.actions.includes('serverStatus') || me.actions.includes('listShards');
   const withSlowParts = performance.now() - slowPartsAt >= BETWEEN_SLOW_PARTS_MS;
   if (withSlowParts) slowPartsAt = performance.now();
-  show(byId('user'), me.name);
+  show(byId('user'), me.database ? `${me.name}@${me.database}` : me.name);
   byId('logout').hidden = !hasToken();
   setVisible('.with-login', true);
   setVisible('.of-cluster', seesCluster);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "access/mongo_roles.h"
 #include "common/collection_name.h"
 #include "common/status.h"
 #include "document/builder.h"
@@ -38,7 +39,7 @@ void CheckOptions(Schema* schema) {
     }
   }
   if (options.has_pipeline()) {
-    const auto parsed = query::Pipeline::Parse(options.pipeline(), /*now_ms=*/1);
+    const auto parsed = query::Pipeline::Parse(access::WithUserRoles(options.pipeline()), /*now_ms=*/1);
     if (!parsed.ok()) AddLack("", StrCat("the pipeline of this view: ", MessageOf(parsed.status())), schema);
   }
 }

@@ -5,21 +5,31 @@
 
 #include "access/built_in_roles.h"
 #include "access/grants.h"
+#include "access/login_mode.h"
 #include "access/mongo_roles.h"
+#include "access/user_copy.h"
+#include "common/compatibility.h"
 #include "terrane/v1/backup.pb.h"
 
 namespace terrane::cutover::mongodb {
 namespace {
 
-std::optional<v1::ScramCredentials> CredentialsOf(std::string_view entry) {
-  const std::optional<v1::PasswordKeys> keys = access::KeysOfMongo(entry);
-  if (!keys) return std::nullopt;
-  v1::ScramCredentials credentials;
-  credentials.set_iterations(keys->iterations());
-  credentials.set_salt(keys->salt());
-  credentials.set_stored_key(keys->stored_key());
-  credentials.set_server_key(keys->server_key());
-  return credentials;
+absl::StatusOr<UserTarget> ReadUserTarget(client::Client& terrane, const v1::ListUsersResponse& present,
+                                          const std::vector<std::string>& copied) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ListSettingsResponse list, terrane.ListSettings());
+  const auto is = [&list](const std::string& name, const char* value) {
+    return list.settings().contains(name) && list.settings().at(name) == value;
+  };
+  UserTarget target{is(kCompatibilitySetting, kCompatibleWithMongoDb), is(access::kSha1Setting, "on")};
+  for (const v1::UserInfo& user : present.users()) {
+    const std::string name = access::FullUserName(user.name(), user.database());
+    if (std::ranges::count(copied, name) > 0) continue;
+    target.taken.push_back(name);
+    // A user of the cluster and one of admin cannot have the same name.
+    if (user.database().empty()) target.taken.push_back(access::FullUserName(name, access::kAdminDatabase));
+    if (user.database() == access::kAdminDatabase) target.taken.push_back(user.name());
+  }
+  return target;
 }
 
 // Without those that Terrane would refuse, or not restrict as MongoDB does.
@@ -78,7 +88,7 @@ std::string OwnUser(std::string_view connection_status) {
 }
 
 UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& plan, const std::string& own,
-                          const std::vector<std::string>& taken, const std::vector<std::string>& role_entries) {
+                          const UserTarget& target, const std::vector<std::string>& role_entries) {
   UserCopies copies;
   const access::CustomRoles custom = TranslateRoles(role_entries);
   access::CustomRoles needed;
@@ -89,21 +99,21 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
   };
   std::map<std::string, std::string> titles;  // by the name
   for (const std::string& entry : entries) {
-    const std::string name(TextAt(entry, "user")), id = StrCat(TextAt(entry, "db"), ".", name), title = "user " + id;
+    v1::User copy = access::UserOfMongo(entry, target.has_databases);
+    const std::string name = copy.name(), id = StrCat(TextAt(entry, "db"), ".", TextAt(entry, "user")),
+                      title = "user " + id;
     if (id == own) copies.findings.push_back({.text = title + " is the tool's own, and is not copied"});
     if (id == own || plan.leave_out.contains(title)) continue;
-    const std::optional<v1::ScramCredentials> credentials = CredentialsOf(entry);
-    if (!credentials && lacks(title, "it has no password for SCRAM-SHA-256. Setting the password again gives it one"))
+    const bool can_log_in = copy.has_keys() || (copy.has_sha1_keys() && target.allows_sha1);
+    if (!can_log_in && lacks(title, "it has no password for SCRAM-SHA-256. Setting the password again gives it one"))
       continue;
-    if (std::ranges::count(taken, name) > 0 && lacks(title, "Terrane has a user with this name")) continue;
+    if (std::ranges::count(target.taken, name) > 0 && lacks(title, "Terrane has a user with this name")) continue;
     if (!titles.emplace(name, title).second && lacks(title, StrCat("Terrane cannot tell it from the ", titles[name])))
       continue;
     if (access::HasAuthenticationRestrictions(entry) &&
         lacks(title + " authenticationRestrictions", "Terrane lets a user log in from any address"))
       continue;
-    v1::CreateUserRequest& user = copies.users.emplace_back();
-    user.set_name(name);
-    *user.mutable_credentials() = credentials.value_or(v1::ScramCredentials());
+    v1::User& user = copies.users.emplace_back(std::move(copy));
     for (const document::Field& element : document::Fields(DocumentAt(entry, "roles"))) {
       const std::string_view granted = element.value.IsContainer() ? element.value.AsDocument() : "";
       const std::string_view role = TextAt(granted, "role"), database = TextAt(granted, "db");
@@ -127,14 +137,15 @@ absl::StatusOr<UserCopies> ReadUsers(const Deployment& mongodb, client::Client* 
   TERRANE_ASSIGN_OR_RETURN(const std::string status,
                            mongodb.connection.Command("admin", document::Builder().Append("connectionStatus", 1)));
   v1::ListUsersResponse present;
-  if (terrane != nullptr) TERRANE_RETURN_IF_ERROR(terrane->Administer(v1::ListUsersRequest(), &present));
-  std::vector<std::string> taken;
-  for (const v1::UserInfo& user : present.users()) {
-    if (std::ranges::count(copied, user.name()) == 0) taken.push_back(user.name());
+  UserTarget target;
+  if (terrane != nullptr) {
+    TERRANE_RETURN_IF_ERROR(terrane->Administer(v1::ListUsersRequest(), &present));
+    TERRANE_ASSIGN_OR_RETURN(target, ReadUserTarget(*terrane, present, copied));
   }
   // Without the right to read them, each custom role is reported as missing.
   const absl::StatusOr<std::vector<std::string>> roles = mongodb.FindAll("admin", "system.roles");
-  UserCopies copies = TranslateUsers(entries, plan, OwnUser(status), taken, roles.value_or(std::vector<std::string>()));
+  UserCopies copies =
+      TranslateUsers(entries, plan, OwnUser(status), target, roles.value_or(std::vector<std::string>()));
   if (terrane != nullptr) TERRANE_RETURN_IF_ERROR(FindDifferentRoles(*terrane, &copies));
   if (terrane == nullptr || !present.users().empty() || copies.users.empty()) return copies;
   return UserCopies{
@@ -146,11 +157,12 @@ absl::Status WriteUsers(client::Client& terrane, const UserCopies& copies, const
   std::vector<std::string>& copied = parts.state->users;
   v1::UserChangeResponse response;
   std::vector<std::string> names;
-  for (const v1::CreateUserRequest& user : copies.users) names.push_back(user.name());
+  for (const v1::User& user : copies.users) names.push_back(user.name());
   for (const std::string& name : copied) {
     if (std::ranges::count(names, name) > 0) continue;
     v1::DropUserRequest request;
     request.set_name(name);
+    request.set_database("");  // the name is a full one
     if (absl::Status dropped = terrane.Administer(request, &response); !absl::IsNotFound(dropped))
       TERRANE_RETURN_IF_ERROR(Annotate(dropped, "user " + name));
   }
@@ -159,14 +171,13 @@ absl::Status WriteUsers(client::Client& terrane, const UserCopies& copies, const
   v1::RestoreUsersResponse restored;
   roles.mutable_roles()->Add(copies.roles.begin(), copies.roles.end());
   if (!copies.roles.empty()) TERRANE_RETURN_IF_ERROR(terrane.Administer(roles, &restored));
-  for (const v1::CreateUserRequest& user : copies.users) {
-    v1::UpdateUserRequest update;
-    update.set_name(user.name());
-    update.set_revoke_all(true);
-    *update.mutable_grant() = user.roles();
-    *update.mutable_credentials() = user.credentials();
-    absl::Status status = terrane.Administer(update, &response);
-    if (absl::IsNotFound(status)) status = terrane.Administer(user, &response);
+  for (const v1::User& user : copies.users) {
+    absl::Status status = terrane.Administer(access::UpdateToEqual(user), &response);
+    if (absl::IsNotFound(status)) {
+      v1::RestoreUsersRequest create;
+      *create.add_users() = user;
+      status = terrane.Administer(create, &restored);
+    }
     TERRANE_RETURN_IF_ERROR(Annotate(status, "user " + user.name()));
   }
   return absl::OkStatus();

@@ -1,4 +1,4 @@
-// Copies MongoDB's users with their SCRAM-SHA-256 credentials, so that applications keep their passwords.
+// Copies MongoDB's users with their credentials, so that applications keep their passwords.
 #pragma once
 
 #include <string>
@@ -12,15 +12,22 @@
 namespace terrane::cutover::mongodb {
 
 struct UserCopies {
-  std::vector<v1::CreateUserRequest> users;
+  std::vector<v1::User> users;
   std::vector<v1::CustomRole> roles;  // that these users have
   std::vector<Finding> findings;
 };
 
+// What decides about the copies on Terrane's side.
+struct UserTarget {
+  bool has_databases = true;  // otherwise the copies become users of the cluster
+  bool allows_sha1 = false;
+  std::vector<std::string> taken = {};  // the full names of the users that no cutover has made
+};
+
 // Pure. `entries` are the documents of admin.system.users. `own` is the tool's user, as DATABASE.NAME; it stays behind.
-// `taken` are the users of Terrane that no cutover has made. `role_entries` are those of admin.system.roles.
+// `role_entries` are those of admin.system.roles.
 UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& plan, const std::string& own,
-                          const std::vector<std::string>& taken, const std::vector<std::string>& role_entries = {});
+                          const UserTarget& target, const std::vector<std::string>& role_entries = {});
 
 // Only reads. Without `terrane`, it does not look for users that are in the way. `copied` are those of earlier runs.
 absl::StatusOr<UserCopies> ReadUsers(const Deployment& mongodb, client::Client* terrane, const Plan& plan,

@@ -1,7 +1,9 @@
 #include "metadata/catalog/options_frontend.h"
 
+#include "access/mongo_roles.h"
 #include "common/collection_name.h"
 #include "common/error_kind.h"
+#include "common/feature_level.h"
 #include "common/random.h"
 #include "document/builder.h"
 #include "document/collection_kind.h"
@@ -46,7 +48,8 @@ absl::Status CompleteView(const v1::Collection& present, v1::CollectionOptions* 
     stages = array->view().AsDocument();
   }
   TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStrictStructure(stages), "pipeline"));
-  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(stages, /*now_ms=*/1));
+  const std::string bound = access::WithUserRoles(stages);
+  TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(bound, /*now_ms=*/1));
   if (pipeline.output() != nullptr || query::Pipeline::NamesCollation(stages))
     return Invalid(ErrorKind::kNotForViews, "the pipeline of a view cannot have $out, $merge or $collation");
   options->add_reads(options->view_on());
@@ -254,6 +257,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   configure.set_name(request.name());
   configure.set_writer(request.writer());
   configure.set_searched_revision(searched_revision);
+  configure.set_always_announced(request.always_announced() && node.CheckLevel(kVersion02Level).ok());
 
   TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(present, request, &configure));
 
@@ -266,9 +270,11 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
     TERRANE_RETURN_IF_ERROR(RefuseKindWithDocuments(node, present, deadline));
   if (request.has_index())
     TERRANE_RETURN_IF_ERROR(CheckIndexChange(present, *configure.mutable_index() = request.index()));
-  if (!configure.has_options() && !configure.has_index() && request.writer() == 0) return present;
+  const bool is_empty = !configure.has_options() && !configure.has_index() && request.writer() == 0;
+  if (is_empty && !configure.always_announced()) return present;
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   one_at_a_time.unlock();
+  if (is_empty) return result.collection();
   if (request.index().prepare_unique()) TERRANE_RETURN_IF_ERROR(AwaitEntries(node, request, deadline));
   const uint64_t revision = result.collection().schema_revision();
   if (revision == result.revision() && revision != present.schema_revision())

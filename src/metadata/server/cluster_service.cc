@@ -4,10 +4,12 @@
 #include <functional>
 #include <mutex>
 
+#include "access/login_mode.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/executor.h"
 #include "common/random.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_changes.h"
@@ -326,8 +328,9 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
       }
-      const bool travels_with_routes =
-          request->name() == kCompatibilitySetting || request->name() == kCertificatesSetting;
+      const bool travels_with_routes = IsRequestSetting(request->name()) || request->name() == access::kSha1Setting ||
+                                       request->name() == kCompatibilitySetting ||
+                                       request->name() == kCertificatesSetting;
       if (travels_with_routes && !request->value().empty()) {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion02Level));
@@ -343,7 +346,8 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kNodesLevel));
       }
       v1::MetadataCommand command;
-      command.set_request_id(NewUniqueBytes());
+      command.set_request_id(request->change_id().empty() ? NewUniqueBytes() : request->change_id());
+      if (request->has_expected()) command.mutable_set_setting()->set_expected(request->expected());
       command.mutable_set_setting()->set_name(request->name());
       command.mutable_set_setting()->set_value(request->value());
       const bool concerns_proxies = travels_with_routes && node_.Read([&](const State& state) {

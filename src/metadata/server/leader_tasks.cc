@@ -1,5 +1,6 @@
 #include "metadata/server/leader_tasks.h"
 
+#include "access/login_mode.h"
 #include "balancer/policy.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
@@ -8,6 +9,18 @@
 #include "node_planner/policy.h"
 
 namespace terrane::metadata {
+namespace {
+
+void CreateFirstAdmin(Node& node, Term term, const std::function<void()>& then) {
+  v1::MetadataCommand create;
+  *create.mutable_create_user()->mutable_user() = *node.options().first_admin;
+  node.Propose(term, std::move(create), [then](const absl::StatusOr<v1::CommandResult>& created) {
+    if (created.ok()) return then();
+    LogWarn("metadata", "could not create the first administrator", {{"status", created.status()}});
+  });
+}
+
+}  // namespace
 
 void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
   std::vector<uint64_t> migrations;
@@ -30,13 +43,7 @@ void LeaderTasks::BeginCluster(Term term) {
   raise.mutable_raise_level()->set_level(node_.options().feature_level);
   const std::optional<v1::User>& admin = node_.options().first_admin;
   node_.Propose(term, std::move(raise), [this, term, &admin](const absl::StatusOr<v1::CommandResult>& raised) {
-    if (!admin || !raised.ok()) return;
-    v1::MetadataCommand create;
-    *create.mutable_create_user()->mutable_user() = *admin;
-    node_.Propose(term, std::move(create), [this, term](const absl::StatusOr<v1::CommandResult>& created) {
-      if (created.ok()) return NameCluster(term);
-      LogWarn("metadata", "could not create the first administrator", {{"status", created.status()}});
-    });
+    if (admin && raised.ok()) CreateFirstAdmin(node_, term, [this, term] { NameCluster(term); });
   });
   if (!admin) NameCluster(term);
 }
@@ -54,6 +61,7 @@ void LeaderTasks::NameCluster(Term term) {
   if (node_.options().feature_level >= kNodesLevel) set(node_planner::kAutomaticSetting, "on");
   if (node_.options().feature_level >= kVersion02Level) {
     set(kCertificatesSetting, kBoundCertificates);
+    if (node_.options().users_like_mongod) set(access::kSha1Setting, "on");
     set(kCompatibilitySetting, kCompatibleWithMongoDb);
     set(balancer::kSpreadSetting, "on");
   }
@@ -84,8 +92,12 @@ void LeaderTasks::OnLeaderStart(Term term) {
   if (node_.Read([](const State& state) { return state.cluster().empty(); })) {
     BeginCluster(term);
   } else if (node_.options().first_admin && node_.Read([](const State& state) { return state.users().empty(); })) {
-    LogWarn("metadata",
-            "admin-password-file is only for a new cluster; this one has no users until `terrane user create`");
+    if (node_.options().users_like_mongod) {
+      CreateFirstAdmin(node_, term, [] {});
+    } else {
+      LogWarn("metadata",
+              "admin-password-file is only for a new cluster; this one has no users until `terrane user create`");
+    }
   }
   if (old_disk_ != nullptr) old_disk_->StartLeading();
   coordinator_.StartLeading(term);

@@ -130,6 +130,7 @@ class Server final : public MetadataServer {
     node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
                                                  .feature_level = options_.feature_level,
                                                  .first_admin = options_.first_admin,
+                                                 .users_like_mongod = options_.users_like_mongod,
                                                  .balances_new_cluster = options_.balances_new_cluster,
                                                  .expects_shard = options_.expects_shard,
                                                  .hybrid_clock = &hybrid_,

@@ -34,6 +34,7 @@ struct MetadataServerOptions {
   bool join = false;
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
   std::optional<v1::User> first_admin;     // the user with which a new cluster begins
+  bool users_like_mongod = false;          // as in Node::Options
   bool balances_new_cluster = false;       // a new cluster begins with the balancer on
   bool expects_shard = false;              // as in Node::Options
   std::string damage;                      // for which Start has set the data aside

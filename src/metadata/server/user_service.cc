@@ -1,10 +1,12 @@
 #include "metadata/server/user_service.h"
 
+#include "access/login_mode.h"
 #include "access/passwords.h"
 #include "access/roles.h"
+#include "access/user_names.h"
 #include "common/random.h"
+#include "document/validate.h"
 #include "metadata/node.h"
-#include "rpc/scram.h"
 #include "rpc/unary.h"
 #include "terrane/v1/access.grpc.pb.h"
 
@@ -12,6 +14,7 @@ namespace terrane::metadata {
 namespace {
 
 constexpr std::chrono::seconds kTimeForUsers(30);
+constexpr size_t kMostCustomDataBytes = size_t{16} << 10;  // each change sends all users to all proxies
 
 absl::Status CommitChangeOfUser(Node& node, v1::MetadataCommand command, const std::string& request_id,
                                 MonotonicTime deadline) {
@@ -19,36 +22,45 @@ absl::Status CommitChangeOfUser(Node& node, v1::MetadataCommand command, const s
   return node.Commit(std::move(command), deadline).status();
 }
 
-absl::StatusOr<v1::PasswordKeys> KeysOfCredentials(const v1::ScramCredentials& credentials) {
-  if (credentials.salt().size() != access::kSaltBytes)
-    return InvalidArgument("credentials.salt must have ", access::kSaltBytes, " bytes, not ",
-                           credentials.salt().size());
-  if (credentials.iterations() < rpc::kLeastScramIterations || credentials.iterations() > rpc::kMostScramIterations) {
-    return InvalidArgument("credentials.iterations must be from ", rpc::kLeastScramIterations, " to ",
-                           rpc::kMostScramIterations, ", not ", credentials.iterations());
-  }
-  for (const auto& [field, bytes] : {std::pair("stored_key", credentials.stored_key().size()),
-                                     std::pair("server_key", credentials.server_key().size())}) {
-    if (bytes != rpc::kScramKeyBytes)
-      return InvalidArgument("credentials.", field, " must have ", rpc::kScramKeyBytes, " bytes, not ", bytes);
-  }
-  v1::PasswordKeys keys;
-  keys.set_salt(credentials.salt());
-  keys.set_iterations(credentials.iterations());
-  keys.set_stored_key(credentials.stored_key());
-  keys.set_server_key(credentials.server_key());
-  return keys;
+// For a user, or a change of one.
+template <typename User>
+absl::Status CheckPartsOfUser(const User& user) {
+  TERRANE_RETURN_IF_ERROR(access::CheckUserName(user.name()));
+  TERRANE_RETURN_IF_ERROR(access::CheckDatabaseOfUser(user.database()));
+  if (const absl::Status bad = access::CheckPasswordKeys(user.keys(), access::kScramSha256);
+      user.has_keys() && !bad.ok())
+    return InvalidArgument("credentials.", MessageOf(bad));
+  if (const absl::Status bad = access::CheckPasswordKeys(user.sha1_keys(), access::kScramSha1);
+      user.has_sha1_keys() && !bad.ok())
+    return InvalidArgument("sha1_credentials.", MessageOf(bad));
+  if (user.custom_data().size() > kMostCustomDataBytes)
+    return InvalidArgument("the custom data of a user may have up to ", kMostCustomDataBytes, " bytes");
+  return user.custom_data().empty() ? absl::OkStatus()
+                                    : Annotate(document::ValidateStructure(user.custom_data()), "custom_data");
 }
 
-// Sets none if the request has neither a password nor credentials.
+bool AllowsSha1(Node& node) {
+  return node.Read([](const State& state) { return state.Setting(access::kSha1Setting) == "on"; });
+}
+
+// Copies what the requests to create and to update a user have in common, with keys in the place of the password.
 template <typename Request, typename Target>
-absl::Status SetKeysOfUser(const Request& request, Target* target) {
-  if (request.has_credentials()) {
-    if (!request.password().empty()) return InvalidArgument("give either password or credentials, not both");
-    TERRANE_ASSIGN_OR_RETURN(*target->mutable_keys(), KeysOfCredentials(request.credentials()));
-  } else if (!request.password().empty()) {
+absl::Status SetPartsOfUser(Node& node, const Request& request, Target* target) {
+  target->set_name(access::FullUserName(request.name(), request.database()));
+  target->set_database(request.database());
+  target->set_custom_data(request.custom_data());
+  if (request.has_credentials()) access::CopyKeys(request.credentials(), target->mutable_keys());
+  if (request.has_sha1_credentials()) access::CopyKeys(request.sha1_credentials(), target->mutable_sha1_keys());
+  if (request.password().empty()) return absl::OkStatus();
+  if (target->has_keys() || target->has_sha1_keys())
+    return InvalidArgument("give either password or credentials, not both");
+  const v1::ScramChoice choice = AllowsSha1(node) ? request.mechanisms() : v1::ONLY_SCRAM_SHA_256;
+  if (choice != v1::ONLY_SCRAM_SHA_1) {
     TERRANE_ASSIGN_OR_RETURN(*target->mutable_keys(), access::MakePasswordKeys(request.password()));
   }
+  if (choice == v1::ONLY_SCRAM_SHA_256) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const std::string digest, access::DigestForSha1(request.name(), request.password()));
+  *target->mutable_sha1_keys() = access::MakeSha1Keys(digest);
   return absl::OkStatus();
 }
 
@@ -61,9 +73,8 @@ class UserService final : public v1::Users::CallbackService {
                                    v1::UserChangeResponse*) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
       v1::User user;
-      user.set_name(request->name());
       *user.mutable_roles() = request->roles();
-      TERRANE_RETURN_IF_ERROR(SetKeysOfUser(*request, &user));
+      TERRANE_RETURN_IF_ERROR(SetPartsOfUser(node_, *request, &user));
       return CreateUser(node_, user, request->request_id(), call.DeadlineOr(kTimeForUsers));
     });
   }
@@ -76,11 +87,15 @@ class UserService final : public v1::Users::CallbackService {
       TERRANE_RETURN_IF_ERROR(access::CheckRoles(request->revoke()));
       v1::MetadataCommand command;
       v1::MetadataCommand::UpdateUser& update = *command.mutable_update_user();
-      update.set_name(request->name());
+      update.set_needs_no_admin(node_.options().users_like_mongod);
       update.set_revoke_all(request->revoke_all());
       *update.mutable_revoke() = request->revoke();
       *update.mutable_grant() = request->grant();
-      TERRANE_RETURN_IF_ERROR(SetKeysOfUser(*request, &update));
+      TERRANE_RETURN_IF_ERROR(SetPartsOfUser(node_, *request, &update));
+      TERRANE_RETURN_IF_ERROR(CheckPartsOfUser(update));
+      if (!update.has_keys() && !update.has_sha1_keys()) update.set_mechanisms(request->mechanisms());
+      if (update.mechanisms() == v1::ONLY_SCRAM_SHA_1 && !AllowsSha1(node_))
+        return InvalidArgument("mechanisms: the user could not log in, because ", access::kSha1Setting, " is off");
       return CommitChangeOfUser(node_, std::move(command), request->request_id(), call.DeadlineOr(kTimeForUsers));
     });
   }
@@ -90,7 +105,10 @@ class UserService final : public v1::Users::CallbackService {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
       TERRANE_RETURN_IF_ERROR(access::CheckUserName(request->name()));
       v1::MetadataCommand command;
-      command.mutable_drop_user()->set_name(request->name());
+      command.mutable_drop_user()->set_name(access::FullUserName(request->name(), request->database()));
+      TERRANE_RETURN_IF_ERROR(access::CheckDatabaseOfUser(request->database()));
+      command.mutable_drop_user()->set_database(request->database());
+      command.mutable_drop_user()->set_needs_no_admin(node_.options().users_like_mongod);
       return CommitChangeOfUser(node_, std::move(command), request->request_id(), call.DeadlineOr(kTimeForUsers));
     });
   }
@@ -102,9 +120,10 @@ class UserService final : public v1::Users::CallbackService {
       node_.Read([&](const State& state) {
         for (const auto& [name, user] : state.users()) {
           v1::UserInfo& info = *response->add_users();
-          info.set_name(name);
+          info.set_name(access::ShortUserName(user));
+          info.set_database(user.database());
           *info.mutable_roles() = user.roles();
-          info.set_has_password(user.has_keys());
+          info.set_has_password(access::HasPassword(user));
         }
       });
       return absl::OkStatus();
@@ -137,10 +156,13 @@ class UserService final : public v1::Users::CallbackService {
 }  // namespace
 
 absl::Status CreateUser(Node& node, const v1::User& user, const std::string& request_id, MonotonicTime deadline) {
-  TERRANE_RETURN_IF_ERROR(access::CheckUserName(user.name()));
+  TERRANE_RETURN_IF_ERROR(CheckPartsOfUser(user));
+  TERRANE_RETURN_IF_ERROR(access::CheckUserName(access::ShortUserName(user)));
+  if (user.name() != access::FullUserName(access::ShortUserName(user), user.database()))
+    return InvalidArgument("the name of a user with a database must end in @", user.database());
   TERRANE_RETURN_IF_ERROR(access::CheckRoles(user.roles()));
-  if (user.has_keys()) TERRANE_RETURN_IF_ERROR(access::CheckPasswordKeys(user.keys()));
   v1::MetadataCommand command;
+  command.mutable_create_user()->set_needs_no_admin(node.options().users_like_mongod);
   *command.mutable_create_user()->mutable_user() = user;
   return CommitChangeOfUser(node, std::move(command), request_id, deadline);
 }

@@ -3,8 +3,10 @@
 
 #include <algorithm>
 
+#include "access/login_mode.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
+#include "common/request_settings.h"
 #include "common/start_number.h"
 #include "metadata/state/transition.h"
 
@@ -202,6 +204,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetSetting& command) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("a setting's name has 1 to ", kMaxShardNameBytes, " bytes"));
   }
+  if (command.has_expected() && state_.Setting(command.name()) != command.expected()) {
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
+                  StrCat(command.name(), " does not have the expected value"));
+  }
   if (state_.Setting(command.name()) == command.value()) return absl::OkStatus();
   Change();
   out_.settings = true;
@@ -214,6 +220,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetSetting& command) {
   } else {
     state_.settings_[command.name()] = command.value();
   }
+  if (IsRequestSetting(command.name())) *out_.delta.mutable_request_settings() = state_.SettingsForRequests();
+  if (command.name() == access::kSha1Setting) state_.WriteUsers(out_.delta.mutable_users());
   return absl::OkStatus();
 }
 

@@ -27,10 +27,22 @@ inline bool HasSchemaOfVersion02(const v1::MetadataCommand& command) {
          document::HasKindOrExpiry(command.create_unsharded().options());
 }
 
+inline bool HasUserOfVersion02(const v1::MetadataCommand& command) {
+  const auto has_new_fields = [](const auto& user) {
+    return !user.database().empty() || user.has_sha1_keys() || !user.custom_data().empty();
+  };
+  return command.create_user().user().name().size() > kLongestCommonName ||
+         has_new_fields(command.create_user().user()) || has_new_fields(command.update_user()) ||
+         command.update_user().mechanisms() != v1::EACH_ALLOWED_SCRAM || !command.drop_user().database().empty() ||
+         command.create_user().needs_no_admin() || command.update_user().needs_no_admin() ||
+         command.drop_user().needs_no_admin();
+}
+
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
-  if (command.create_user().user().name().size() > kLongestCommonName) return kVersion02Level;
+  if (command.set_setting().has_expected()) return kVersion02Level;
+  if (HasUserOfVersion02(command)) return kVersion02Level;
   // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}, or a later hashed one.
   for (const std::string* key : {&command.create_collection().shard_key(), &command.shard_collection().shard_key(),
                                  &command.start_resharding().wanted().new_key()}) {

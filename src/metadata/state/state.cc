@@ -1,10 +1,13 @@
 #include "metadata/state/state.h"
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "access/login_mode.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/hex.h"
 #include "common/hybrid_clock.h"
+#include "common/request_settings.h"
 #include "common/strings.h"
 #include "document/builder.h"
 #include "metadata/state/invariants.h"
@@ -272,6 +275,7 @@ void State::SortOut(uint32_t collection) {
 void State::WriteUsers(v1::UserList* list) const {
   for (const auto& [name, user] : users_) *list->add_users() = user;
   for (const auto& [name, role] : roles_) *list->add_roles() = role;
+  list->set_allows_sha1(Setting(access::kSha1Setting) == "on");
 }
 
 void State::WriteQueryBlocks(v1::QueryBlockList* list) const {
@@ -305,6 +309,15 @@ std::optional<v1::CommandResult> State::ResultOf(const std::string& request_id) 
   return result;
 }
 
+v1::RequestSettings State::SettingsForRequests() const {
+  v1::RequestSettings settings;
+  settings.set_read_concern(Setting(kReadConcernSetting));
+  settings.set_write_concern(Setting(kWriteConcernSetting));
+  if (int32_t ms = 0; absl::SimpleAtoi(Setting(kWriteTimeoutSetting), &ms)) settings.set_write_timeout_ms(ms);
+  settings.set_write_locks(Setting(kWriteLocksSetting));
+  return settings;
+}
+
 v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;
   event.set_revision(revision_);
@@ -312,6 +325,8 @@ v1::WatchEvent State::Routes() const {
   if (feature_level_ >= kOptionsLevel) event.set_feature_level(feature_level_);
   event.set_certificates(Setting(kCertificatesSetting));
   event.set_compatibility(Setting(kCompatibilitySetting));
+  if (const v1::RequestSettings settings = SettingsForRequests(); settings.ByteSizeLong() > 0)
+    *event.mutable_request_settings() = settings;
   const auto add = [&event](const CollectionEntry& entry) {
     *event.add_collections() = entry.record;
     for (const auto& [min, chunk] : entry.chunks) *event.add_chunks() = chunk;
@@ -323,7 +338,7 @@ v1::WatchEvent State::Routes() const {
     if (frozen != nullptr && KeepsOldDocuments(entry.record)) add(*frozen);
   }
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
-  if (!users_.empty() || !roles_.empty()) WriteUsers(event.mutable_users());
+  if (!users_.empty() || !roles_.empty() || settings_.contains(access::kSha1Setting)) WriteUsers(event.mutable_users());
   if (!query_blocks_.empty()) WriteQueryBlocks(event.mutable_query_blocks());
   return event;
 }

@@ -65,7 +65,8 @@ struct Applied {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
            !delta.removed_shards().empty() || delta.has_users() || delta.feature_level() != 0 ||
-           !delta.compatibility().empty() || !delta.certificates().empty() || delta.has_query_blocks();
+           !delta.compatibility().empty() || !delta.certificates().empty() || delta.has_query_blocks() ||
+           delta.has_request_settings();
   }
 };
 
@@ -154,6 +155,7 @@ class State {
   // Call it after the collection has changed.
   void SortOut(uint32_t collection);
   void WriteUsers(v1::UserList* list) const;
+  v1::RequestSettings SettingsForRequests() const;
   void WriteQueryBlocks(v1::QueryBlockList* list) const;
 
   uint64_t revision_ = 0;
@@ -181,7 +183,7 @@ class State {
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;
-  std::map<std::string, v1::User, std::less<>> users_;     // none, or at least one who administers users
+  std::map<std::string, v1::User, std::less<>> users_;     // by their full names
   access::CustomRoles roles_;                              // each custom role of a user or role is here
   std::unordered_map<std::string, std::string> requests_;  // id -> serialized CommandResult
   std::deque<std::string> request_order_;                  // oldest first

@@ -90,7 +90,9 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::UpdateUser& command);
   absl::Status Apply(const v1::MetadataCommand::DropUser& command);
   // Stores the user, or removes it if `user` is null.
-  absl::Status PutUser(const std::string& name, const v1::User* user);
+  absl::Status PutUser(const std::string& name, const v1::User* user, bool needs_no_admin);
+  // By its full name. A database that is not empty must be the user's.
+  absl::StatusOr<const v1::User*> FindUser(const std::string& name, const std::string& database);
   // apply_roles.cc
   absl::Status Apply(const v1::RoleChange& change);
   absl::Status CheckRolesExist(const access::Roles& roles);

@@ -1,7 +1,8 @@
-// Logins of drivers: SCRAM-SHA-256 and MONGODB-X509. Users belong to the cluster, so the database of a login has no effect.
+// Logins of drivers: SCRAM and MONGODB-X509.
 #include <utility>
 
 #include "access/mongo_roles.h"
+#include "common/collection_name.h"
 #include "mongo/commands.h"
 #include "rpc/subject_text.h"
 
@@ -9,12 +10,16 @@ namespace terrane::mongo {
 namespace {
 
 absl::Status CheckMechanism(Command& command, std::string_view expected) {
-  if (!command.shared.proxy.guard->users().HasUsers()) {
+  if (!command.shared.proxy.guard->users().TakesLogins()) {
     return Error(Code::kMechanismUnavailable,
                  "this cluster has no users; remove name and password from the connection string");
   }
   const std::string_view mechanism = command.arguments.Text("mechanism");
   if (mechanism == expected) return absl::OkStatus();
+  if (mechanism == access::kScramSha1.name && command.name == "saslStart") {
+    return Error(Code::kMechanismUnavailable, "SCRAM-SHA-1 is not allowed; use authMechanism=SCRAM-SHA-256, or set ",
+                 access::kSha1Setting, " to on");
+  }
   return Error(Code::kMechanismUnavailable, "the mechanism '", mechanism,
                "' is not supported; use authMechanism=SCRAM-SHA-256 or MONGODB-X509");
 }
@@ -31,9 +36,14 @@ void AnswerStep(Command& command, std::string_view message, bool done) {
 }  // namespace
 
 absl::Status SaslStart(Command& command) {
-  TERRANE_RETURN_IF_ERROR(CheckMechanism(command, "SCRAM-SHA-256"));
+  const bool by_sha1 = command.arguments.Text("mechanism") == access::kScramSha1.name &&
+                       command.shared.proxy.guard->users().AllowsSha1();
+  const access::Scram& scram = by_sha1 ? access::kScramSha1 : access::kScramSha256;
+  TERRANE_RETURN_IF_ERROR(CheckMechanism(command, scram.name));
+  // The connection keeps it until the next step.
+  const std::string_view database = command.request.database.substr(0, kMaxCollectionNameBytes);
   const absl::StatusOr<access::Logins::Challenge> challenge =
-      command.shared.proxy.guard->logins().Start(PayloadOf(command));
+      command.shared.proxy.guard->logins().Start(PayloadOf(command), database, scram);
   if (!challenge.ok()) return WithCode(challenge.status(), Code::kAuthenticationFailed);
   command.peer.login = {challenge->conversation,
                         Arguments("options", command.arguments.Document("options")).Flag("skipEmptyExchange")};
@@ -71,17 +81,20 @@ absl::Status Authenticate(Command& command) {
   access::Guard& guard = *command.shared.proxy.guard;
   frames::Origin& origin = command.peer.origin;
   origin.proof.reset();
-  const absl::StatusOr<access::SharedAccount> account = guard.users().Identify(&origin);
+  absl::StatusOr<access::SharedAccount> account = guard.users().Identify(&origin);
+  if (account.ok() && (*account)->user.name().empty())
+    account = absl::UnauthenticatedError("the client has no certificate of a user");
   if (!account.ok())
     return WithCode(guard.Refuse({"", origin.address}, "Login", account.status()), Code::kAuthenticationFailed);
+  const std::string user = access::ShortUserName((*account)->user);
   // Drivers that know the subject of their certificate name it as a whole.
   if (const std::string_view named = command.arguments.Text("user");
-      !named.empty() && named != (*account)->user.name() &&
+      !named.empty() && named != user &&
       (!origin.certificate || rpc::NormalSubject(named) != origin.certificate->subject) &&
-      named.find(StrCat("CN=", (*account)->user.name())) == named.npos)
-    return Error(Code::kAuthenticationFailed, "the certificate is that of ", (*account)->user.name(), ", not of ",
-                 named);
-  command.reply.Append("dbname", "$external").Append("user", (*account)->user.name());
+      named.find(StrCat("CN=", user)) == named.npos)
+    return Error(Code::kAuthenticationFailed, "the certificate is that of ", user, ", not of ", named);
+  guard.NoteLogin({(*account)->user.name(), origin.address}, "MONGODB-X509");
+  command.reply.Append("dbname", "$external").Append("user", user);
   return absl::OkStatus();
 }
 
@@ -92,10 +105,14 @@ absl::Status Logout(Command& command) {
 
 absl::Status ConnectionStatus(Command& command) {
   const access::UserDirectory& directory = command.shared.proxy.guard->users();
-  const access::SharedAccount account =
+  access::SharedAccount account =
       directory.HasUsers() ? directory.Identify(&command.peer.origin).value_or(nullptr) : nullptr;
+  if (account != nullptr && account->user.name().empty()) account = nullptr;
   ArrayBuilder users;
-  if (account != nullptr) users.Add(Object("user", account->user.name()).Append("db", "admin"));
+  if (account != nullptr) {
+    const access::MongoName name = access::MongoNameOf(account->user);
+    users.Add(Object("user", name.user).Append("db", name.db));
+  }
   Builder info = Object("authenticatedUsers", users);
   const access::Roles roles = account != nullptr ? account->user.roles() : access::Roles();
   info.Append("authenticatedUserRoles", access::MongoRoles(access::WithIncluded(roles, *directory.custom_roles())));

@@ -2,9 +2,11 @@
 #include <algorithm>
 
 #include "access/mongo_roles.h"
+#include "access/user_copy.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
 #include "mongo/read/reading.h"
+#include "mongo/users/user_lookup.h"
 #include "terrane/v1/backup.pb.h"
 
 namespace terrane::mongo {
@@ -32,14 +34,13 @@ Task ReadDumped(Command& command, std::string_view collection, std::string_view 
   co_return absl::OkStatus();
 }
 
-absl::Status AddDumpedUser(std::string_view entry, v1::RestoreUsersRequest* dumped) {
-  const std::string_view name = TextOfEntry(entry, "user"), database = TextOfEntry(entry, "db");
-  if (std::ranges::count(dumped->users(), name, &v1::User::name) > 0)
-    return InvalidArgument("another database has a user with this name, and users belong to the cluster here");
-  v1::User& user = *dumped->add_users();
-  user.set_name(std::string(name));
-  if (const std::optional<v1::PasswordKeys> keys = access::KeysOfMongo(entry)) *user.mutable_keys() = *keys;
-  if (!user.has_keys() && database != "$external")
+absl::Status AddDumpedUser(const Command& command, std::string_view entry, v1::RestoreUsersRequest* dumped) {
+  const std::string_view database = TextOfEntry(entry, "db");
+  v1::User& user = *dumped->add_users() = access::UserOfMongo(entry, command.FollowsMongoDb());
+  if (std::ranges::count(dumped->users(), user.name(), &v1::User::name) > 1)
+    return InvalidArgument("another database has a user with this name, which needs the compatibility mongodb");
+  const bool by_sha1 = user.has_sha1_keys() && command.shared.proxy.guard->users().AllowsSha1();
+  if (!user.has_keys() && !by_sha1 && database != access::kExternalDatabase)
     return InvalidArgument("it has no password for SCRAM-SHA-256; set its password again before the dump");
   const std::string_view roles = Arguments("entry", entry).Array("roles");
   TERRANE_ASSIGN_OR_RETURN(*user.mutable_roles(),
@@ -47,7 +48,8 @@ absl::Status AddDumpedUser(std::string_view entry, v1::RestoreUsersRequest* dump
   return absl::OkStatus();
 }
 
-absl::StatusOr<v1::RestoreUsersRequest> TranslateDumped(const Documents& users, const Documents& roles) {
+absl::StatusOr<v1::RestoreUsersRequest> TranslateDumped(const Command& command, const Documents& users,
+                                                        const Documents& roles) {
   v1::RestoreUsersRequest dumped;
   for (const std::string& entry : roles) {
     absl::StatusOr<v1::CustomRole> role = access::CustomRoleOfMongo(entry);
@@ -55,7 +57,8 @@ absl::StatusOr<v1::RestoreUsersRequest> TranslateDumped(const Documents& users, 
     *dumped.add_roles() = *std::move(role);
   }
   for (const std::string& entry : users)
-    TERRANE_RETURN_IF_ERROR(Annotate(AddDumpedUser(entry, &dumped), StrCat("user ", TextOfEntry(entry, "_id"))));
+    TERRANE_RETURN_IF_ERROR(
+        Annotate(AddDumpedUser(command, entry, &dumped), StrCat("user ", TextOfEntry(entry, "_id"))));
   return dumped;
 }
 
@@ -67,7 +70,7 @@ Request& AddUserChange(UserChanges* changes) {
 }
 
 // What makes the existing users and roles equal to the dumped ones. The user who restores stays as it is, so that it can go on.
-UserChanges ChangesToReplace(const v1::RestoreUsersRequest& dumped, std::string_view restorer) {
+UserChanges ChangesToReplace(const Command& command, const v1::RestoreUsersRequest& dumped) {
   UserChanges changes;
   for (const v1::CustomRole& role : dumped.roles()) {
     v1::RoleChange& change = *AddUserChange<v1::ChangeRoleRequest>(&changes).mutable_change();
@@ -79,16 +82,11 @@ UserChanges ChangesToReplace(const v1::RestoreUsersRequest& dumped, std::string_
     *change.mutable_grant_roles() = role.roles();
   }
   for (const v1::User& user : dumped.users()) {
-    if (user.name() == restorer) continue;
-    auto& update = AddUserChange<v1::UpdateUserRequest>(&changes);
-    update.set_name(user.name());
-    update.set_revoke_all(true);
-    *update.mutable_grant() = user.roles();
-    if (!user.has_keys()) continue;
-    update.mutable_credentials()->set_salt(user.keys().salt());
-    update.mutable_credentials()->set_iterations(user.keys().iterations());
-    update.mutable_credentials()->set_stored_key(user.keys().stored_key());
-    update.mutable_credentials()->set_server_key(user.keys().server_key());
+    const access::MongoName name = access::MongoNameOf(user);
+    const access::SharedAccount present = ManagedUser(command, name.user, name.db);
+    if (present != nullptr && present->user.name() == command.user()) continue;
+    auto& update = AddUserChange<v1::UpdateUserRequest>(&changes) = access::UpdateToEqual(user);
+    if (present != nullptr) update.set_database(present->user.database());
   }
   return changes;
 }
@@ -106,11 +104,11 @@ Task MergeUsersAndRoles(Command& command) {
   Documents roles;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadDumped(command, of_users, database, &users));
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadDumped(command, of_roles, database, &roles));
-  absl::StatusOr<v1::RestoreUsersRequest> dumped = TranslateDumped(users, roles);
+  absl::StatusOr<v1::RestoreUsersRequest> dumped = TranslateDumped(command, users, roles);
   if (!dumped.ok()) co_return dumped.status();
   v1::RestoreUsersResponse restored;
   TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, *dumped, &restored));
-  const UserChanges changes = replaces ? ChangesToReplace(*dumped, command.user()) : UserChanges();
+  const UserChanges changes = replaces ? ChangesToReplace(command, *dumped) : UserChanges();
   for (const auto& change : changes) {
     v1::UserChangeResponse response;
     TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, *change, &response));

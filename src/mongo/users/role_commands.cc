@@ -78,14 +78,14 @@ access::Roles AskedRoles(const Command& command, const access::CustomRoles& cust
 
 // `own` is null for a built-in role.
 Builder DescribeRole(const v1::UserRole& role, const v1::CustomRole* own, const access::CustomRoles& custom,
-                     bool with_privileges) {
+                     access::RoleRights rights, bool with_privileges) {
   Builder info = access::MongoRole(role);
   if (own != nullptr) info.Append("_id", StrCat(role.database().empty() ? "admin" : role.database(), ".", role.name()));
   const access::Roles included = own != nullptr ? own->roles() : access::Roles();
   info.Append("isBuiltin", own == nullptr).Append("roles", access::MongoRoles(included));
   info.Append("inheritedRoles", access::MongoRoles(access::WithIncluded(included, custom)));
   if (!with_privileges) return info;
-  const access::Privileges all = access::Grants(access::Roles(&role, &role + 1), custom).List();
+  const access::Privileges all = access::Grants(access::Roles(&role, &role + 1), custom, rights).List();
   info.Append("privileges", access::MongoPrivileges(own != nullptr ? own->privileges() : all));
   return info.Append("inheritedPrivileges", access::MongoPrivileges(all));
 }
@@ -155,11 +155,12 @@ Task RolesInfo(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   access::CustomRoles custom;
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchCustomRoles(command, &custom));
+  const auto rights = command.FollowsMongoDb() ? access::RoleRights::kOfMongo : access::RoleRights::kOfTerrane;
   ArrayBuilder roles;
   for (const v1::UserRole& role : AskedRoles(command, custom, with_built_in)) {
     const auto own = custom.find({role.database(), role.name()});
     if (own != custom.end() || access::FindBuiltIn(role) != nullptr)
-      roles.Add(DescribeRole(role, own == custom.end() ? nullptr : &own->second, custom, with_privileges));
+      roles.Add(DescribeRole(role, own == custom.end() ? nullptr : &own->second, custom, rights, with_privileges));
   }
   command.reply.Append("roles", roles);
   co_return absl::OkStatus();

@@ -201,8 +201,9 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
     const access::Account* const entered = access::AccountOf(call_);
     const access::SharedAccount now = entered == nullptr ? nullptr : parts_.users->Find(entered->user.name());
     if (now == nullptr) return parts_.users->HasUsers() ? "+" : "-";
-    const access::Need scope = access::Need::On(request_.scope(), 0);
-    return StrCat(now->grants.On(scope.database, scope.collection), now->user.SerializeAsString());
+    const access::Need scope =
+        access::Need::On(request_.scope(), access::action::kFind | access::action::kChangeStream);
+    return StrCat(now->grants.Allow(scope) ? "+" : "-", now->user.SerializeAsString());
   }
 
   // An answer without events, after which the stream stands where it stood.

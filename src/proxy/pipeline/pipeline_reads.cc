@@ -4,7 +4,7 @@
 #include <optional>
 #include <utility>
 
-#include "access/roles.h"
+#include "access/mongo_roles.h"
 #include "common/error_kind.h"
 #include "common/utf8.h"
 #include "proxy/read/by_value.h"
@@ -104,7 +104,10 @@ absl::StatusOr<std::optional<query::View>> PipelineReads::ViewOf(const std::stri
   if (view.collation() != reader.collation().ToBson())
     return Invalid(ErrorKind::kNotForViews, "a query must have the collation of the view ", routes->name);
   if (collection == source_) source_ = view.view_on();
-  TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(view.pipeline(), reader.now_ms()));
+  const frames::Call* const caller = context_.statement.caller;
+  const std::string stages =
+      access::WithUserRoles(view.pipeline(), caller == nullptr ? nullptr : caller->user_roles().get());
+  TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(stages, reader.now_ms()));
   return query::View{view.view_on(), std::move(pipeline)};
 }
 

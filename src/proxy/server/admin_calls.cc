@@ -4,6 +4,8 @@
 #include <future>
 
 #include "absl/strings/numbers.h"
+#include "access/rights.h"
+#include "common/feature_level.h"
 #include "proxy/server/diagnostics_service.h"
 #include "proxy/server/visible_parts.h"
 #include "rpc/any_method.h"
@@ -37,6 +39,18 @@ bool MayBeRepeated(const Message& request) {
     return false;
   const google::protobuf::FieldDescriptor* const id = request.GetDescriptor()->FindFieldByName("request_id");
   return id == nullptr || !request.GetReflection()->GetString(request, id).empty();
+}
+
+// A copy that names the user exactly, as the metadata service needs it. Null: the request does, or has another type.
+template <typename Request>
+std::unique_ptr<Message> WithExactUser(const access::UserDirectory& users, const Message& request) {
+  const auto* const given = dynamic_cast<const Request*>(&request);
+  if (given == nullptr || given->has_database()) return nullptr;
+  auto exact = std::make_unique<Request>(*given);
+  const access::SharedAccount account = users.Resolve(given->name());
+  exact->set_database(account == nullptr ? "" : account->user.database());
+  if (account != nullptr) exact->set_name(access::ShortUserName(account->user));
+  return exact;
 }
 
 absl::Status CancelOperation(access::Operations& operations, const access::Account& account, const std::string& text) {
@@ -75,6 +89,13 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
 
 absl::Status AdminCalls::PassOnForUser(const frames::Call& call, const Message& request, Message* response) {
   const access::Account* const account = access::AccountOf(call);
+  std::unique_ptr<Message> exact = WithExactUser<v1::UpdateUserRequest>(guard_.users(), request);
+  if (exact == nullptr) exact = WithExactUser<v1::DropUserRequest>(guard_.users(), request);
+  if (exact != nullptr && account != nullptr) {
+    // The name may have meant another user when the guard looked.
+    TERRANE_RETURN_IF_ERROR(access::Authorize(*account, guard_.users(), *exact));
+    return PassOn(call, *exact, response);
+  }
   const auto* const listing = dynamic_cast<const v1::ListCollectionsRequest*>(&request);
   if (listing != nullptr && account != nullptr && !SeesAllCollections(*account)) {
     v1::ListCollectionsRequest whole = *listing;
@@ -92,11 +113,9 @@ absl::Status AdminCalls::PassOnForUser(const frames::Call& call, const Message& 
   return absl::OkStatus();
 }
 
-absl::Status AdminCalls::Verify(const frames::Call& call, const std::string& collection,
-                                std::vector<std::string>* findings) {
+absl::Status AdminCalls::ListFindings(const frames::Call& call, const Message& request,
+                                      std::vector<std::string>* findings) {
   constexpr size_t kMostFindings = 100;
-  v1::VerifyCollectionRequest request;
-  request.set_collection(collection);
   const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
     findings->clear();
     context->AddMetadata(rpc::kPassedOnKey, "1");
@@ -146,7 +165,9 @@ absl::Status AdminCalls::RunLocal(const frames::Call& call, std::string_view cli
   if (const auto* const cancel = dynamic_cast<const v1::CancelOperationRequest*>(&request))
     return CancelOperation(guard_.operations(), *account, cancel->id());
   if (auto* const me = dynamic_cast<v1::WhoAmIResponse*>(response)) {
-    me->set_name(account->user.name());
+    me->set_name(access::ShortUserName(account->user));
+    if (!me->name().empty()) me->set_database(account->user.database());
+    if (const uint32_t level = guard_.users().feature_level(); level >= kVersion02Level) me->set_feature_level(level);
     *me->mutable_roles() = account->user.roles();
     for (const std::string_view name : access::NamesOf(account->grants.On(""))) me->add_actions(std::string(name));
     return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "proxy/server/questions.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/retry_policy.h"
 #include "terrane/v1/metadata.grpc.pb.h"
@@ -35,7 +36,8 @@ absl::Status Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint6
 
 }  // namespace
 
-void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level) {
+void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level, Questions* questions) {
+  questions_ = questions;
   endpoint_ = std::move(endpoint);
   feature_level_ = feature_level;
   watch_thread_ = std::thread([this] { WatchLoop(); });
@@ -138,11 +140,16 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   request.set_endpoint(endpoint_);
   request.set_feature_level(feature_level_);
   request.set_in_parts(true);
+  request.set_answerer(questions_->name());
   const auto stub = v1::Metadata::NewStub(channel);
   const auto reader = stub->Watch(&context, request);
   v1::WatchEvent event;
   v1::WatchEvent earlier_parts;
   while (reader->Read(&event)) {
+    if (event.has_question()) {
+      questions_->Take(event.question());
+      continue;
+    }
     if (event.more() || !earlier_parts.chunks().empty()) {
       for (v1::Chunk& chunk : *event.mutable_chunks()) *earlier_parts.add_chunks() = std::move(chunk);
       if (event.more()) continue;
@@ -155,7 +162,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     users_->Apply(event);
     table_->Apply(event);
     if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty() ||
-        event.has_query_blocks())
+        event.has_users() || event.has_query_blocks() || event.has_request_settings())
       Confirm(*stub, request.watcher(), event.revision()).IgnoreError();
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.

@@ -9,8 +9,10 @@ std::vector<std::string> OpenDoors(const Protection& protection) {
       protection.beyond_loopback ? "every program that reaches the cluster" : "every program on this machine";
   std::vector<std::string> doors;
   if (!protection.users) {
-    doors.push_back(StrCat("no users: ", protection.needs_certificate ? "every client with a certificate" : programs,
-                           " may do everything (terrane user create)"));
+    const bool optional = protection.logins_are_optional;
+    doors.push_back(StrCat(optional ? "no access control: " : "no users: ",
+                           protection.needs_certificate ? "every client with a certificate" : programs,
+                           " may do everything (", optional ? "terrane-mongod --auth" : "terrane user create", ")"));
   }
   if (!protection.tls && protection.beyond_loopback)
     doors.emplace_back("no TLS: data crosses the network unencrypted (terrane certificates create)");

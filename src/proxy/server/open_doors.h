@@ -12,6 +12,7 @@ struct Protection {
   bool needs_certificate = false;  // of every client of this proxy
   bool names_kind = false;         // the certificate of this proxy says what kind of process it is for
   bool users = false;
+  bool logins_are_optional = false;
   bool foreign_authority = false;   // this proxy trusts one that may sign certificates without a kind
   bool binds_certificates = false;  // the cluster's setting
   bool admits_any_peer = false;     // like the next one, see rpc::PeerBindings

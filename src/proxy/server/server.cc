@@ -30,6 +30,7 @@
 #include "proxy/server/metadata_watcher.h"
 #include "proxy/server/open_doors.h"
 #include "proxy/server/proxy_host.h"
+#include "proxy/server/questions.h"
 #include "proxy/server/recovery_service.h"
 #include "proxy/server/transport_report.h"
 #include "rpc/address_map.h"
@@ -94,15 +95,23 @@ class ProxyServerImpl final : public ProxyServer {
                .on_silence = [this] { isolation_.NoteSilence(); }}),
         guard_({.limits = options_.limits,
                 .audit_log = options_.audit_log,
+                .audited = options_.audited,
+                .reads_of_view = [this](const std::string& name) { return ReadsOfView(name); },
+                .login_mode = options_.login_mode,
                 .needs_certificate = options_.needs_certificate_or_login,
                 .shares_address = options_.listener != nullptr,
-                .refresh = [this](const frames::Call& call, frames::Done done) {
-                  watcher_->Refresh(InTimeFor(call.DeadlineOr(options_.default_deadline)), std::move(done));
-                }}) {}
+                .writes_are_locked = [this] { return !host_.table()->Get()->request_settings().write_locks().empty(); },
+                .refresh =
+                    [this](const frames::Call& call, frames::Done done) {
+                      watcher_->Refresh(InTimeFor(call.DeadlineOr(options_.default_deadline)), std::move(done));
+                    }}) {}
   ~ProxyServerImpl() override { Stop(); }
 
   absl::Status Start() {
     TERRANE_RETURN_IF_ERROR(guard_.audit().Check());
+    TERRANE_RETURN_IF_ERROR(options_.audited.Check());
+    if (options_.audit_log.empty() && (options_.audited.logins || guard_.audits_access()))
+      return InvalidArgument("audit-logins and audit-access need an audit-log, but that is off");
     watcher_ =
         std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_,
                                           [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
@@ -146,7 +155,7 @@ class ProxyServerImpl final : public ProxyServer {
         .endpoint = server_->address(), .hybrid = &hybrid_, .pool = &metadata_pool_, .metadata = [this] {
           return metadata_endpoints_.All();
         }});
-    watcher_->Start(server_->address(), options_.feature_level);
+    watcher_->Start(server_->address(), options_.feature_level, &questions_);
     return absl::OkStatus();
   }
 
@@ -164,6 +173,9 @@ class ProxyServerImpl final : public ProxyServer {
             .admin = admin_calls_.get(),
             .guard = &guard_,
             .isolation = &isolation_,
+            .questions = &questions_,
+            .shard_connections = frames_.get(),
+            .is_in_node = options_.listener != nullptr,
             .default_deadline = options_.default_deadline,
             .interrupt = [this] { Interrupt(); }};
   }
@@ -205,6 +217,7 @@ class ProxyServerImpl final : public ProxyServer {
     host_.Drain();
     if (frames_ != nullptr) frames_->Stop();
     if (watcher_ != nullptr) watcher_->Stop();
+    questions_.Stop();
     if (workload_ != nullptr) workload_->Stop();
     clock_link_.reset();
     timer_.Stop();
@@ -215,6 +228,13 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
  private:
+  std::vector<std::string> ReadsOfView(const std::string& name) {
+    const auto map = host_.table()->Get();
+    const routing::CollectionRoutes* const routes = map->FindCollection(name);
+    if (routes == nullptr || routes->options == nullptr) return {};
+    return {routes->options->reads().begin(), routes->options->reads().end()};
+  }
+
   // A replica may become the leader while the name server is silent.
   void PrepareAddresses() {
     rpc::PrepareAddresses(metadata_endpoints_.All());
@@ -259,7 +279,8 @@ class ProxyServerImpl final : public ProxyServer {
             .tls = !options_.tls.empty(),
             .needs_certificate = required || options_.needs_certificate_or_login,
             .names_kind = rpc::HolderOf(options_.tls) != frames::Holder::kUnnamed,
-            .users = guard_.users().HasUsers(),
+            .users = guard_.users().IsClosed(),
+            .logins_are_optional = options_.login_mode == access::LoginMode::kOptional,
             .foreign_authority = !options_.tls.ca.empty() &&
                                  options_.tls.clients != rpc::ClientCertificates::kIgnored &&
                                  access::HasForeignAuthority(ReadWholeFile(options_.tls.ca).value_or("")),
@@ -309,6 +330,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .default_deadline = options_.default_deadline}};
   Diagnostics diagnostics_{host_.table(), &metadata_endpoints_, &metadata_pool_};
   IsolationWatch isolation_{&metadata_endpoints_, host_.table(), &metadata_pool_, [this] { SendRequestsAway(); }};
+  Questions questions_{&metadata_, &guard_.operations()};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<EntryWorker> entry_worker_;

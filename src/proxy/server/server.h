@@ -9,6 +9,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "access/audit_choice.h"
+#include "access/login_mode.h"
 #include "access/request_limits.h"
 #include "common/feature_level.h"
 #include "common/hybrid_clock.h"
@@ -41,6 +43,8 @@ struct ProxyServerOptions {
   int64_t max_transaction_bytes = 1 << 30;
   access::RequestLimits limits;
   std::filesystem::path audit_log;  // empty: none
+  access::AuditChoice audited;
+  access::LoginMode login_mode = access::LoginMode::kFromFirstUser;
   // The handshake of TLS lets clients without a certificate in, but only so that they can log in with a password.
   bool needs_certificate_or_login = false;
   // In a process with several roles: its common server. Null: this proxy has its own address.

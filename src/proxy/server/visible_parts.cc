@@ -48,7 +48,8 @@ void KeepVisible(const access::Account& account, const v1::ListCollectionsReques
 
 void KeepVisible(const access::Account& account, v1::ListUsersResponse* list) {
   RemoveHidden(list->mutable_users(), [&account](const v1::UserInfo& user) {
-    return user.name() != account.user.name() && !access::MayManage(account.grants, action::kViewUser, user.roles());
+    return access::FullUserName(user.name(), user.database()) != account.user.name() &&
+           !access::MayManage(account, action::kViewUser, user.database(), user.roles());
   });
 }
 
@@ -57,7 +58,7 @@ void KeepVisible(const access::Account& account, v1::ListRolesResponse* list) {
   for (const v1::CustomRole& role : list->roles()) all[{role.database(), role.name()}] = role;
   const access::Roles own = access::WithIncluded(account.user.roles(), all);
   RemoveHidden(list->mutable_roles(), [&](const v1::CustomRole& role) {
-    return !account.grants.Allow({action::kViewRole, role.database()}) &&
+    return !account.grants.Allow({action::kViewRole, access::PlaceOfRole(account, role.database())}) &&
            !access::HasRole(own, access::NamedRole(role.name(), role.database()));
   });
 }

@@ -16,6 +16,7 @@ class AllPages final : public FindStream {
       : call_(call.deadline(), std::nullopt, clock), caller_(call), response_(*response), done_(std::move(done)) {
     call_.Attach(call.attachment());
     call_.SetId(call.id());
+    call_.SetUserRoles(call.user_roles());
   }
 
   const frames::Call& call() const override { return call_; }

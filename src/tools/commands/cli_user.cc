@@ -1,6 +1,8 @@
 // terrane user ...: users and their roles.
 #include "access/passwords.h"
 #include "access/roles.h"
+#include "access/user_names.h"
+#include "common/feature_level.h"
 #include "common/process.h"
 #include "terrane/v1/access.pb.h"
 #include "tools/cli_command.h"
@@ -13,6 +15,7 @@ namespace {
 
 struct UserOptions {
   std::string name;
+  std::string database;
   std::vector<std::string> roles;
   std::string new_password_file;
   bool no_password = false;
@@ -57,6 +60,11 @@ absl::StatusOr<int> CreateUser(Cli& cli, const UserOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::WhoAmIResponse me;
   TERRANE_RETURN_IF_ERROR(client->Administer(v1::WhoAmIRequest(), &me, cli.Call()));
+  TERRANE_RETURN_IF_ERROR(Annotate(access::CheckDatabaseOfUser(options.database), "--database"));
+  if (!options.database.empty() && me.feature_level() < kVersion02Level)
+    return FailedPrecondition("--database needs feature level ", kVersion02Level, "; see terrane upgrade status");
+  request.set_database(options.database);
+  const std::string name = access::FullUserName(options.name, options.database);
   const bool first = me.name().empty();
   TERRANE_ASSIGN_OR_RETURN(const client::Options connection, cli.ClientOptions());
   if (first && options.no_password && connection.tls_certificate_file.empty())
@@ -66,8 +74,8 @@ absl::StatusOr<int> CreateUser(Cli& cli, const UserOptions& options) {
     TERRANE_ASSIGN_OR_RETURN(*request.mutable_password(), NewPassword(options));
   }
   return SendUserChange(cli, *client, request, options.name,
-                        StrCat("user ", options.name, " has ", access::RolesText(request.roles()),
-                               first ? ". From now on every client must log in: terrane --user " + options.name : ""));
+                        StrCat("user ", name, " has ", access::RolesText(request.roles()),
+                               first ? ". From now on every client must log in: terrane --user " + name : ""));
 }
 
 absl::StatusOr<int> ChangePassword(Cli& cli, const UserOptions& options) {
@@ -111,7 +119,8 @@ absl::StatusOr<int> ListUsers(Cli& cli, const UserOptions&) {
   }
   std::vector<std::vector<std::string>> rows;
   for (const v1::UserInfo& user : list.users())
-    rows.push_back({user.name(), access::RolesText(user.roles()), user.has_password() ? "" : "certificate only"});
+    rows.push_back({access::FullUserName(user.name(), user.database()), access::RolesText(user.roles()),
+                    user.has_password() ? "" : "certificate only"});
   for (const std::string& line : Table({{}, {}, {}}, rows)) cli.Line(line);
   if (rows.empty()) cli.Line("no users, so clients need no login. To begin: terrane user create admin --role admin");
   return kExitOk;
@@ -121,8 +130,10 @@ absl::StatusOr<int> ShowOwnUser(Cli& cli, const UserOptions&) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::WhoAmIResponse me;
   TERRANE_RETURN_IF_ERROR(client->Administer(v1::WhoAmIRequest(), &me, cli.Call()));
-  const std::string text =
-      me.name().empty() ? "no user: the cluster has none" : StrCat(me.name(), ", with ", access::RolesText(me.roles()));
+  const bool is_usual = me.database() == access::kAdminDatabase || me.database() == access::kExternalDatabase;
+  const std::string text = me.name().empty() ? "no user: the cluster has none"
+                                             : StrCat(access::FullUserName(me.name(), is_usual ? "" : me.database()),
+                                                      ", with ", access::RolesText(me.roles()));
   cli.Line(cli.json ? ToJson(me) : text);
   return kExitOk;
 }
@@ -136,7 +147,9 @@ void AddUserCommands(Command& root, Cli& cli) {
   const auto add = [&](const std::string& name, const std::string& help, const std::string& example,
                        absl::StatusOr<int> (*run)(Cli&, const UserOptions&)) -> Command& {
     Command& command = AddCommand(group, cli, name, help, options, run).Example("terrane user " + example);
-    if (name != "list" && name != "whoami") command.Add("name", &options->name, "Name of the user").Required();
+    if (name != "list" && name != "whoami")
+      command.Add("name", &options->name, name == "create" ? "Name of the user" : "Name of the user, or NAME@DATABASE")
+          .Required();
     if (name == "grant" || name == "revoke") command.Add("role", &options->roles, kRolesHelp).Required().TakeRest();
     if (name == "create" || name == "password") {
       command
@@ -148,6 +161,8 @@ void AddUserCommands(Command& root, Cli& cli) {
   };
   Command& create = add("create", "Create a user. After the first one, every client must log in",
                         "create shop-app --role readWrite:shop", CreateUser);
+  create.Add("--database", &options->database, "The user belongs to this database, and its roles have MongoDB's rights")
+      .Type("NAME");
   create.Add("--role", &options->roles, StrCat(kRolesHelp, ". May be repeated")).Type("ROLE").Required();
   create.Add(
       "--no-password", &options->no_password,

@@ -202,13 +202,14 @@ class Follow(MongodbCase):
         self.assertEqual(sorted(texts), ["user admin.app: Terrane has a user with this name",
                                          "user shop.ann role shop.enableSharding: Terrane has no such role"])
         self.follow(users=True, leave_out=["user admin.app", "user admin.root", "user shop.ann role shop.enableSharding"])
-        self.addCleanup(self.rig.admin.admin.command, "dropUser", "ann")
+        self.addCleanup(self.rig.admin.shop.command, "dropUser", "ann")
         self.theirs.command("updateUser", "ann", pwd=PASSWORD)
         self.rig.cutover("switch")
         ann = self.rig.connect(self.rig.target_uri, username="ann", password=PASSWORD, authSource="shop")
         self.assertEqual(ann.shop.orders.find_one(), {"_id": 1})
         self.assertRaisesRegex(pymongo.errors.OperationFailure, "ann", ann.shop.orders.insert_one, {})
-        self.assertEqual({user["user"] for user in self.rig.admin.admin.command("usersInfo")["users"]}, {"admin", "app", "ann"})
+        users = self.rig.admin.admin.command("usersInfo", {"forAllDBs": True})["users"]
+        self.assertEqual({user["_id"] for user in users}, {"admin.admin", "admin.app", "shop.ann"})
 
     def test_slows_down_when_the_source_answers_slowly(self) -> None:
         def delay(*commands: str) -> None:

@@ -1,0 +1,21 @@
+// The users that a driver means, and what it sees of them.
+#pragma once
+
+#include <string_view>
+
+#include "mongo/command.h"
+
+namespace terrane::mongo {
+
+// The user that a command for users means in this database. Null: there is none.
+access::SharedAccount ManagedUser(const Command& command, std::string_view name, std::string_view database);
+
+// For hello's saslSupportedMechs. `user` is DATABASE.NAME.
+ArrayBuilder LoginMechanisms(const Command& command, std::string_view user);
+
+// Whether command.collection is admin.system.users or admin.system.roles, and shows those of the cluster.
+bool ShowsUsersOrRoles(const Command& command);
+// Its documents, as far as the command's user may see them.
+Task ReadUsersOrRoles(Command& command, Documents* documents);
+
+}  // namespace terrane::mongo
