@@ -335,14 +335,15 @@ void AddCutoverCommands(Command& root, Cli& cli) {
            "MySQL: compare with the collections of this database, as in a rehearsal")
       .Type("NAME");
   Command& shadow =
-      add("shadow", "MongoDB: replay its reads on both sides; exit code 1 if Terrane is worse", ShadowCutover);
+      add("shadow", "MongoDB: replay its reads and check its writes; exit code 1 if Terrane is worse", ShadowCutover);
   shadow
       .Add("--target", &arguments->shadow.target, "The connection string of Terrane for drivers; not needed with --dir")
       .Type("URI");
-  shadow.Add("--for", &arguments->shadow.duration, "Also replay the reads that come during this time");
-  shadow.Add("--log", &arguments->shadow.logs, "Take the reads from a log of mongod or mongos; may be repeated")
+  shadow.Add("--for", &arguments->shadow.duration, "Also take the requests that come during this time");
+  shadow.Add("--log", &arguments->shadow.logs, "Take the requests from a log of mongod or mongos; may be repeated")
       .Type("FILE");
-  shadow.Add("--samples", &arguments->shadow.samples, 1, "Replay this many reads of each shape (default 20)");
+  shadow.Add("--samples", &arguments->shadow.samples, 1, "Try this many requests of each shape (default 20)");
+  shadow.Add("--reads-only", &arguments->shadow.reads_only, "Do not check writes and other commands");
   add("rerun", "Let the tool read everything again and write what differs", AskCutoverTool, Kind::kRerun);
   add("switch", "Close the source, and open Terrane for writes", AskCutoverTool, Kind::kSwitch);
   Command& back = add("back", "Close Terrane, and open the source for writes again", GoBackToSource, Kind::kBack);

@@ -29,6 +29,7 @@ struct ShadowArguments {
   std::vector<std::string> logs;
   std::chrono::milliseconds duration{0};
   int64_t samples = 20;
+  bool reads_only = false;
 };
 // Prints the report and returns the exit code.
 absl::StatusOr<int> ShadowMongodb(Cli& cli, const cutover::mongodb::Plan& plan, const ShadowArguments& arguments,

@@ -9,6 +9,7 @@
 #include "common/plural.h"
 #include "common/strings.h"
 #include "cutover/differences.h"
+#include "cutover/mongodb/shadow/fields.h"
 #include "document/extended_json.h"
 #include "importer/mongo_connection.h"
 #include "workload/filter_shape.h"
@@ -18,16 +19,6 @@ namespace {
 
 using document::ArrayBuilder;
 using document::Builder;
-using Names = std::initializer_list<std::string_view>;
-
-bool IsAmong(std::string_view name, Names names) {
-  return std::ranges::count(names, name) > 0;
-}
-
-document::Field FirstOf(std::string_view bson) {
-  const auto first = document::Fields(bson).begin();
-  return first == std::default_sentinel ? document::Field() : *first;
-}
 
 std::vector<document::Field> StagesOf(std::string_view command) {
   std::vector<document::Field> stages;

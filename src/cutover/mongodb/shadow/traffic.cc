@@ -1,5 +1,6 @@
 #include "cutover/mongodb/shadow/traffic.h"
 
+#include "cutover/mongodb/shadow/fields.h"
 #include "document/extended_json.h"
 #include "formats/decompression.h"
 #include "formats/text_encoding.h"
@@ -8,25 +9,40 @@ namespace terrane::cutover::mongodb {
 
 using document::Builder;
 
-// Both the profiler and the log have `ns`, `command` and `appName`. Returns whether it is a read.
-absl::StatusOr<bool> Traffic::TakeEntry(std::string_view entry, bool is_truncated) {
+// Both the profiler and the log have `ns`, `command` and `appName`.
+absl::Status Traffic::TakeEntry(std::string_view entry, Source source, bool is_truncated) {
   const std::string_view name = TextAt(entry, "ns"), command = DocumentAt(entry, "command");
-  if (TextAt(entry, "appName") == tools::kMongoApplicationName || !plan_.Covers(name)) return false;
+  if (TextAt(entry, "appName") == tools::kMongoApplicationName) return absl::OkStatus();
+  const bool is_of_mongos = document::FindDirect(entry, "nShards") && !ComesFromServer(entry);
+  has_log_of_mongos_ = has_log_of_mongos_ || is_of_mongos;
+  if (has_log_of_mongos_ && ComesFromServer(entry)) return absl::OkStatus();
   const std::optional<ShadowRead> read = ShadowRead::Of(DatabaseIn(name), command);
-  if ((read && is_truncated) || document::FindDirect(command, "$truncated")) {
-    ++truncated_;
-    return true;
-  }
-  if (!read || !plan_.Covers(StrCat(read->database, ".", read->collection))) return false;
-  TERRANE_RETURN_IF_ERROR(take_(*read));
-  return true;
+  const bool is_unreadable = document::FindDirect(command, "$truncated").has_value();
+  const bool may_be_read = read || (is_unreadable && IsAmong(TextAt(entry, "op"), {"", "query", "command"}));
+  if (!may_be_read || !plan_.Covers(name)) return TakeCommand(entry, source, is_truncated || is_unreadable);
+  if (read && !plan_.Covers(StrCat(read->database, ".", read->collection))) return absl::OkStatus();
+  has_profile_ = has_profile_ || source == Source::kProfile;
+  if (!is_truncated && !is_unreadable) return take_.read(*read);
+  ++truncated_;
+  return absl::OkStatus();
+}
+
+absl::Status Traffic::TakeCommand(std::string_view entry, Source source, bool is_truncated) {
+  const std::string_view database = DatabaseIn(TextAt(entry, "ns"));
+  if (!take_.command || (source == Source::kLog && with_profiled_commands_.contains(database))) return absl::OkStatus();
+  const std::optional<ShadowCommand> command = ShadowCommand::Of(entry, plan_);
+  if (!command) return absl::OkStatus();
+  if (source == Source::kProfile) with_profiled_commands_.emplace(database);
+  if (!is_truncated) return take_.command(*command);
+  ++truncated_;
+  return absl::OkStatus();
 }
 
 absl::Status Traffic::TakeLine(std::string_view line) {
   if (line.find("\"Slow query\"") == line.npos) return absl::OkStatus();
   const absl::StatusOr<std::string> entry = document::DocumentFromJson(line, document::JsonMode::kQuery);
   if (entry.ok())
-    return TakeEntry(DocumentAt(*entry, "attr"), document::FindDirect(*entry, "truncated").has_value()).status();
+    return TakeEntry(DocumentAt(*entry, "attr"), Source::kLog, document::FindDirect(*entry, "truncated").has_value());
   ++truncated_;
   return absl::OkStatus();
 }
@@ -56,19 +72,17 @@ absl::Status Traffic::ReadProfiles() {
   for (const std::string& database : databases) {
     if (!plan_.CoversDatabase(database)) continue;
     document::Value& until = profiled_until_.try_emplace(database, document::Value::Date(0)).first->second;
-    const Builder filter =
-        Builder()
-            .Append("ts", Builder().Append("$gt", until))
-            .Append("appName", Builder().Append("$ne", tools::kMongoApplicationName))
-            .Append("op", Builder().Append("$in", document::ArrayBuilder().Add("query").Add("command")));
+    const Builder filter = Builder()
+                               .Append("ts", Builder().Append("$gt", until))
+                               .Append("appName", Builder().Append("$ne", tools::kMongoApplicationName))
+                               .Append("op", Builder().Append("$ne", "getmore"));
     // The replays go into the profile too, and would push a cursor out of it.
     TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> entries,
                              mongodb_.FindAll(database, "system.profile", filter));
     for (const std::string& entry : entries) {
       const document::ValueView time = document::FindDirect(entry, "ts").value_or(until.view());
       if (document::Compare(time, until) > 0) until = document::Value(time);
-      TERRANE_ASSIGN_OR_RETURN(const bool is_read, TakeEntry(entry, /*is_truncated=*/false));
-      has_profile_ = has_profile_ || is_read;
+      TERRANE_RETURN_IF_ERROR(TakeEntry(entry, Source::kProfile, /*is_truncated=*/false));
     }
   }
   return absl::OkStatus();
