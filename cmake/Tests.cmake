@@ -89,7 +89,7 @@ endfunction()
 # A terrane_test that starts real processes.
 function(terrane_cluster_test name)
   terrane_test(${name} ${ARGN} DEPS support_cluster LABELS cluster)
-  add_dependencies(${name} terrane-meta terrane-shard terrane-proxy terrane-node terrane terrane-plant)
+  add_dependencies(${name} terrane-meta terrane-shard terrane-proxy terrane-node terrane-mongod terrane terrane-plant)
 endfunction()
 
 # terrane_quick(tests...)

@@ -5,7 +5,7 @@ set(doc_dir ${CMAKE_INSTALL_DATAROOTDIR}/doc)
 # Component `terrane`: the programs.
 set(programs terrane terrane-meta terrane-shard terrane-proxy)
 if(TARGET terrane-node)
-  list(APPEND programs terrane-node)
+  list(APPEND programs terrane-node terrane-mongod)
 endif()
 install(TARGETS ${programs} RUNTIME COMPONENT terrane)
 

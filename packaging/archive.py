@@ -12,7 +12,7 @@ import tempfile
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[1]
-PROGRAMS = ("terrane", "terrane-meta", "terrane-node", "terrane-proxy", "terrane-shard")
+PROGRAMS = ("terrane", "terrane-meta", "terrane-mongod", "terrane-node", "terrane-proxy", "terrane-shard")
 MARIADB_PLUGINS = "libmariadb3/plugin"  # beside libmariadb; MySQL 8 needs one to log in
 
 

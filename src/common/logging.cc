@@ -1,13 +1,17 @@
 #include "common/logging.h"
 
 #include <spdlog/pattern_formatter.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/sinks/rotating_file_sink.h>
 #include <spdlog/sinks/stdout_sinks.h>
 #include <spdlog/spdlog.h>
 
 #include <memory>
+#include <mutex>
 
 #include "absl/strings/str_format.h"
+#include "common/log_control.h"
+#include "common/log_writer.h"
 #include "common/process_record.h"
 #include "common/status.h"
 #include "common/utf8.h"
@@ -17,6 +21,8 @@ namespace {
 
 constexpr size_t kFileBytes = 64 << 20;
 constexpr size_t kOldFiles = 3;
+
+OwnLogWriter* own_log_writer = nullptr;
 
 spdlog::level::level_enum ToSpdlog(LogLevel level) {
   switch (level) {
@@ -49,6 +55,30 @@ std::shared_ptr<spdlog::logger>& Logger() {
       MakeLogger(std::make_shared<spdlog::sinks::stderr_sink_mt>(), LogLevel::kInfo));
   return *logger;
 }
+
+// The spdlog of Debian 12 rotates on request only when it opens a file.
+class LogFileSink final : public spdlog::sinks::base_sink<std::mutex> {
+ public:
+  explicit LogFileSink(std::string path) : path_(std::move(path)) { Open(/*rotates=*/false); }
+
+  // If it throws, lines still go to the old file.
+  void Open(bool rotates) {
+    const std::lock_guard lock(mutex_);
+    file_ = std::make_unique<spdlog::sinks::rotating_file_sink_st>(path_, kFileBytes, kOldFiles, rotates);
+    file_->set_formatter(formatter_->clone());
+  }
+
+ private:
+  void sink_it_(const spdlog::details::log_msg& message) override { file_->log(message); }
+  void flush_() override { file_->flush(); }
+  void set_formatter_(std::unique_ptr<spdlog::formatter> formatter) override {
+    file_->set_formatter(formatter->clone());
+    formatter_ = std::move(formatter);
+  }
+
+  const std::string path_;
+  std::unique_ptr<spdlog::sinks::rotating_file_sink_st> file_;
+};
 
 bool Plain(char c) {
   return (c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') ||
@@ -118,7 +148,7 @@ absl::Status StartLogging(LogLevel level, const std::string& file) {
     if (file.empty()) {
       sink = std::make_shared<spdlog::sinks::stderr_sink_mt>();
     } else {
-      sink = std::make_shared<spdlog::sinks::rotating_file_sink_mt>(file, kFileBytes, kOldFiles);
+      sink = std::make_shared<LogFileSink>(file);
     }
     Logger() = MakeLogger(std::move(sink), level);
     spdlog::set_default_logger(Logger());
@@ -127,6 +157,25 @@ absl::Status StartLogging(LogLevel level, const std::string& file) {
     return MakeStatus(absl::StatusCode::kUnknown, "log file ", file, ": ", error.what());
   }
   return absl::OkStatus();
+}
+
+void SetDebugLogging(bool on) {
+  static const spdlog::level::level_enum usual = std::max(Logger()->level(), spdlog::level::info);
+  Logger()->set_level(on ? spdlog::level::debug : usual);
+}
+
+absl::Status RotateLog() {
+  if (own_log_writer != nullptr) return own_log_writer->Rotate();
+  try {
+    if (auto* const file = dynamic_cast<LogFileSink*>(Logger()->sinks().front().get())) file->Open(/*rotates=*/true);
+  } catch (const spdlog::spdlog_ex& error) {
+    return MakeStatus(absl::StatusCode::kUnknown, "cannot rotate the log: ", error.what());
+  }
+  return absl::OkStatus();
+}
+
+void SetLogWriter(OwnLogWriter* writer) {
+  own_log_writer = writer;
 }
 
 bool LogEnabled(LogLevel level) {
@@ -144,6 +193,7 @@ void Log(LogLevel level, std::string_view component, std::string_view message, L
     const spdlog::string_view_t name = spdlog::level::to_string_view(ToSpdlog(level));
     ProcessRecord::OfProcess().AddLogLine({name.data(), name.size()}, line);
   }
+  if (own_log_writer != nullptr) return own_log_writer->Write(level, component, message, fields);
   Logger()->log(ToSpdlog(level), spdlog::string_view_t(line.data(), line.size()));
 }
 

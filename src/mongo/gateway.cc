@@ -10,16 +10,19 @@
 #include "frames/server.h"
 #include "frames/sockets.h"
 #include "mongo/dispatch.h"
+#include "mongo/monitoring/proxy_questions.h"
 #include "mongo/protocol/connection.h"
 #include "proxy/server/isolation_watch.h"
+#include "proxy/server/questions.h"
 
 namespace terrane::mongo {
 namespace {
 
 constexpr std::chrono::seconds kGraceForCommands(1);
-constexpr std::chrono::seconds kBetweenSweeps(30);
+constexpr std::chrono::seconds kBetweenSweeps(4);
+constexpr int kSweepsPerFullOne = 8;
 
-// Forgets idle cursors and sessions.
+// Forgets idle cursors and sessions, and the figures of dropped collections.
 class Sweeper final : public frames::Loop::Watcher, public std::enable_shared_from_this<Sweeper> {
  public:
   explicit Sweeper(Shared* shared) : shared_(*shared) {}
@@ -27,12 +30,19 @@ class Sweeper final : public frames::Loop::Watcher, public std::enable_shared_fr
   void OnTime() override {
     const MonotonicTime now = Clock::System()->Now();
     shared_.cursors.Expire(now);
-    shared_.sessions.Expire(now);
+    if (++sweeps_ % kSweepsPerFullOne == 0) {
+      (void)shared_.workers.Post([&shared = shared_, now] {
+        shared.sessions.Expire(now);
+        shared.usage.ForgetDropped(
+            [&](uint32_t id) { return shared.proxy.routes->Get()->FindCollection(CollectionId(id)) != nullptr; });
+      });
+    }
     frames::Loop::Current()->WakeAt(now + kBetweenSweeps, weak_from_this());
   }
 
  private:
   Shared& shared_;
+  int64_t sweeps_ = 0;
 };
 
 // Returns when each loop has finished what it was doing, and what was posted to it.
@@ -55,6 +65,8 @@ class GatewayImpl final : public Gateway {
     return StrCat(options_.listen.substr(0, options_.listen.rfind(':') + 1), port_.port);
   }
 
+  Shared& shared() override { return shared_; }
+
   void Serve(proxy::ProxyServer* proxy) override {
     shared_.proxy = proxy->entrance();
     shared_.address = address();
@@ -62,10 +74,14 @@ class GatewayImpl final : public Gateway {
     shared_.commit = options_.commit;
     shared_.max_connections = options_.max_connections;
     shared_.run = options_.run ? options_.run : Dispatch;
+    shared_.has_fail_points = options_.run != nullptr;
+    shared_.host = options_.host;
+    if (options_.host != nullptr && options_.replica_set.empty()) shared_.topology.PoseAsStandalone();
     if (!options_.replica_set.empty())
       shared_.topology.Join(shared_.proxy.admin, options_.replica_set,
                             options_.advertise.empty() ? address() : options_.advertise);
     shared_.proxy.isolation->SetListener([this](bool is_cut_off) { shared_.topology.SetCutOff(is_cut_off); });
+    shared_.proxy.questions->SetAnswerer(std::bind_front(AnswerProxyQuestion, &shared_));
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
     frames::ServerOptions server{
         .loops = shared_.proxy.loops, .tls = tls_, .serve = std::bind_front(ServeConnection, &shared_)};
@@ -96,6 +112,7 @@ class GatewayImpl final : public Gateway {
     shared_.topology.Stop();
     const Timer::Id interrupt = shared_.timer.After(kGraceForCommands, shared_.proxy.interrupt);
     server_->Shutdown(Clock::System()->Now() + kGraceForCommands);
+    shared_.proxy.questions->SetAnswerer(nullptr);
     shared_.cursors.KillIf([](const Cursor&) { return true; });
     shared_.statements.AwaitNone(std::chrono::hours(24));
     shared_.timer.Cancel(interrupt);
@@ -116,8 +133,7 @@ class GatewayImpl final : public Gateway {
   // How many have begun. Without getMore, which a change stream sends all the time.
   int64_t DataCommands() const {
     int64_t sum = 0;
-    for (const Kind kind : {Kind::kInsert, Kind::kQuery, Kind::kUpdate, Kind::kDelete})
-      sum += shared_.commands[static_cast<size_t>(kind)];
+    for (const Kind kind : {Kind::kInsert, Kind::kQuery, Kind::kUpdate, Kind::kDelete}) sum += shared_.counters[kind];
     return sum;
   }
 
@@ -130,6 +146,11 @@ class GatewayImpl final : public Gateway {
 };
 
 }  // namespace
+
+absl::StatusOr<std::unique_ptr<Gateway>> Gateway::OnPort(GatewayOptions options, frames::OpenPort port) {
+  TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfServer(options.tls));
+  return std::make_unique<GatewayImpl>(std::move(options), std::move(tls), std::move(port));
+}
 
 absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Listen(GatewayOptions options) {
   if (!options.listen.ends_with(":0")) TERRANE_RETURN_IF_ERROR(CheckEndpoint(options.listen));

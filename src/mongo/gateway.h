@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "frames/sockets.h"
 #include "mongo/task.h"
 #include "proxy/server/server.h"
 #include "rpc/credentials.h"
@@ -14,6 +15,8 @@
 namespace terrane::mongo {
 
 class Command;
+class Host;
+struct Shared;
 
 struct GatewayOptions {
   std::string listen;  // host:port; port 0: any free port
@@ -26,15 +29,19 @@ struct GatewayOptions {
   std::string advertise;    // its address in that set; empty: where it listens
   // Runs each command in the place of Dispatch (dispatch.h). For tests that let commands fail.
   std::function<Task(Command&)> run;
+  Host* host = nullptr;  // set: without a replica set, it poses as a single mongod. Must outlive the gateway
 };
 
 class Gateway {
  public:
   // Takes the port; clients wait until Serve. kInvalidArgument: an option is wrong. kUnavailable: the address is in use.
   static absl::StatusOr<std::unique_ptr<Gateway>> Listen(GatewayOptions options);
+  // The same for sockets that listen already. `options.listen` only names them.
+  static absl::StatusOr<std::unique_ptr<Gateway>> OnPort(GatewayOptions options, frames::OpenPort port);
   virtual ~Gateway() = default;  // calls Stop()
 
   virtual std::string address() const = 0;
+  virtual Shared& shared() = 0;
   // Call it once. The proxy must run until Stop has returned.
   virtual void Serve(proxy::ProxyServer* proxy) = 0;
   // Before a planned stop. Sends drivers to other proxies, and serves what they still send. Blocks until they have gone, at

@@ -109,6 +109,7 @@ absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& 
 absl::StatusOr<NodeFile> ReturnOrFound(const NodeOptions& options, const std::string& address) {
   if (!options.replaces.empty()) return InvalidArgument("--replace needs --join HOST:PORT, any node of the cluster");
   NodeFile first = FirstNode(options, address, NewUniqueId());
+  if (options.on_one_machine) return first;
   TERRANE_ASSIGN_OR_RETURN(const std::optional<ForeignCall> call, AwaitForeignCall(options, first.cluster));
   if (!call && !options.may_found.ok()) return options.may_found;
   if (!call) return first;

@@ -15,6 +15,7 @@
 #include "common/hybrid_clock.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
+#include "common/polling.h"
 #include "common/process.h"
 #include "common/status.h"
 #include "frames/sockets.h"
@@ -112,6 +113,13 @@ class NodeImpl final : public Node {
     return status.ok() && missing > 0 ? Unavailable("one of its roles is starting") : status;
   }
 
+  absl::Status AbandonCluster() override {
+    const std::lock_guard lock(change_mutex_);
+    if (!metadata_ || !metadata_->IsAlone() || metadata_->StopAndAskIfUsed())
+      return FailedPrecondition("it has had data, users or other nodes; start it with an empty directory");
+    return stored_->Change([](NodeFile* file) { file->claim = NodeFile::Claim::kUnused; });
+  }
+
   void HandOn() override {
     agent_->AnnounceStop();
     listener_->SetServing(false);
@@ -155,9 +163,15 @@ class NodeImpl final : public Node {
   absl::Status StartRoles() {
     const std::lock_guard lock(change_mutex_);
     MakeListener();
+    // New directories take many syncs, so they are made side by side. Otherwise a refused one must leave the other alone.
+    const bool is_new = options_.on_one_machine && !file_.member;
+    std::future<absl::Status> shard = std::async(is_new ? std::launch::async : std::launch::deferred, [this] {
+      return file_.shard.empty() ? absl::OkStatus() : StartShard(file_);
+    });
     if (!file_.metadata_folder.empty()) TERRANE_RETURN_IF_ERROR(StartMetadata(file_));
+    TERRANE_RETURN_IF_ERROR(shard.get());
+    // Last, because its pauses between attempts to get routes grow until the node listens.
     TERRANE_RETURN_IF_ERROR(StartProxy());
-    if (!file_.shard.empty()) TERRANE_RETURN_IF_ERROR(StartShard(file_));
     return listener_->Start();
   }
 
@@ -325,7 +339,7 @@ class NodeImpl final : public Node {
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
-    options.shares_disk = true;
+    options.shares_disk = !options_.on_one_machine;
     options.expects_shard = !options.join && !file.shard.empty();
     options.start_again = [this, life = ++metadata_lives_] { Later([this, life] { ReplaceMetadata(life); }); };
     options.start_alone = options_.start_again;
@@ -442,10 +456,11 @@ class NodeImpl final : public Node {
   absl::Status AwaitCluster() const {
     absl::StatusOr<std::unique_ptr<client::Client>> client =
         client::Client::Connect(Access(file_.address, options_.tls));
-    const auto limit = std::chrono::steady_clock::now() + kShardStarts;
+    const auto began = std::chrono::steady_clock::now();
+    const auto limit = began + kShardStarts;
     bool removed = false;  // The metadata service may not know a new member yet, so only the last answer counts.
     for (; client.ok() && std::chrono::steady_clock::now() < limit && !StopSignal::Arrived();
-         std::this_thread::sleep_for(kBetweenLooks)) {
+         std::this_thread::sleep_for(PauseBetweenLooks(std::chrono::steady_clock::now() - began))) {
       if (!agent_->HasAnswer()) continue;
       if (file_.shard.empty() || !agent_->Refusal().ok() || stored_->Get().shard != file_.shard) break;
       const absl::StatusOr<v1::StatusResponse> cluster = (*client)->Status({.deadline = kShardStarts});

@@ -1,4 +1,4 @@
-// The setting admin-password-file: a new cluster begins with the user admin.
+// The user with which a new cluster begins: from the setting admin-password-file, or from the environment.
 #pragma once
 
 #include <filesystem>
@@ -10,6 +10,9 @@
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::server {
+
+// Reads MONGO_INITDB_ROOT_USERNAME and _PASSWORD, or their _FILE forms, as MongoDB's image does. nullopt: none is set.
+absl::StatusOr<std::optional<v1::User>> RootOfEnvironment();
 
 class FirstAdmin {
  public:

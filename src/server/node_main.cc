@@ -74,10 +74,19 @@ int main(int argc, char** argv) {
   if (background) server::ContinueInBackground();
 
   const std::filesystem::path node_file = std::filesystem::path(common.directory) / "node";
-  const auto check = [&] {
+  std::optional<v1::User> root;
+  const auto read_admin = [&]() -> absl::StatusOr<std::optional<v1::User>> {
+    if (root) return root;
+    return admin.Read(node_file);
+  };
+  const auto check_protected = [&] { return CheckProtected(common, mongo.asked(), root || admin.given()); };
+  const auto check = [&]() -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(root, server::RootOfEnvironment());
+    if (root && admin.given())
+      return InvalidArgument("give --admin-password-file or MONGO_INITDB_ROOT_PASSWORD, not both");
     const bool is_new =
         !std::filesystem::exists(node_file) && !std::filesystem::exists(node_file.parent_path() / "cluster");
-    return is_new && options.join.empty() ? CheckProtected(common, mongo.asked(), admin.given()) : absl::OkStatus();
+    return is_new && options.join.empty() ? check_protected() : absl::OkStatus();
   };
   const auto start = [&]() -> absl::StatusOr<server::RunningServer> {
     TERRANE_RETURN_IF_ERROR(server::CheckTimeouts(timeouts));
@@ -88,14 +97,15 @@ int main(int argc, char** argv) {
       if (options.advertise.empty()) options.advertise = former.advertise;
     }
     if (options.join.empty()) {
-      TERRANE_ASSIGN_OR_RETURN(options.metadata.first_admin, admin.Read(node_file));
+      TERRANE_ASSIGN_OR_RETURN(options.metadata.first_admin, read_admin());
     } else if (options.has_peer_list()) {
       // Only a founder needs the password.
-      const auto first_admin = admin.Read(node_file);
+      const auto first_admin = read_admin();
       options.metadata.first_admin = first_admin.value_or(std::nullopt);
-      options.may_found =
-          first_admin.ok() ? CheckProtected(common, mongo.asked(), admin.given()) : first_admin.status();
+      options.may_found = first_admin.ok() ? check_protected() : first_admin.status();
     }
+    options.metadata.users_like_mongod = root.has_value();
+    if (root) options.proxy.login_mode = access::LoginMode::kRequired;
     options.on_waiting = server::AnnounceStart;
     TERRANE_ASSIGN_OR_RETURN(common.listen, server::WithPort(common.listen));
     if (options.advertise.empty() && server::ListensEverywhere(common.listen)) {

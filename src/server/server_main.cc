@@ -32,6 +32,7 @@
 #include "server/open_files.h"
 #include "server/process_metrics.h"
 #include "server/protobuf_log.h"
+#include "server/rotation_signal.h"
 #include "server/service_manager.h"
 #include "text/library.h"
 
@@ -265,7 +266,8 @@ void AnnounceStart(const std::string& text) {
 
 int Serve(const std::string& program, const CommonSettings& settings,
           const std::function<absl::StatusOr<RunningServer>()>& start, const std::function<absl::Status()>& check) {
-  StopSignal stop;                      // before any thread
+  StopSignal stop;  // before any thread
+  if (settings.rotates_log_by_signal) RotationSignal::Block();
   prctl(PR_SET_NAME, program.c_str());  // after StartAgain, ps and pgrep would know the process as "exe"
   text::Install();
   geo::Install();
@@ -285,6 +287,7 @@ int Serve(const std::string& program, const CommonSettings& settings,
   if (absl::Status status = StartLogging(*level, settings.log_file); !status.ok()) return Fail(program, status);
 
   LogForProtobuf();
+  const auto rotation = settings.rotates_log_by_signal ? std::make_unique<RotationSignal>() : nullptr;
   RaiseOpenFileLimit(program);
   LogInfo(program, "starting",
           {{"version", VersionNumber()},
@@ -317,6 +320,7 @@ int Serve(const std::string& program, const CommonSettings& settings,
     return absl::IsCancelled(status) && StopSignal::Arrived() ? kExitOk : Fail(program, status);
   }
   LogInfo(program, "serving", {{"endpoint", server->address}});
+  if (server->on_serving) server->on_serving();
   AnnounceStart(server->greeting.empty() ? "" : server->greeting + console);
   const int signal = stop.Wait();
   LogInfo(program, "stopping", {{"signal", signal}});

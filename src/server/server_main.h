@@ -39,6 +39,7 @@ struct CommonSettings {
   std::string test_clock_jump;              // a file in `directory` (common/clock_jump.h); empty: none
   bool names_client_certificates = false;   // tls-auth-clients is given
   bool needs_certificate_or_login = false;  // see ProxyServerOptions
+  bool rotates_log_by_signal = false;       // SIGUSR1
 
   void Define(CommandLine* line);
   // For a process with a proxy, after the settings are read. If its certificate says what it is for, its peers are known by
@@ -89,6 +90,7 @@ struct RunningServer {
   std::vector<std::function<absl::Status()>> readiness;
   // Run in this order before `stop`, while the process still serves. They may block until the time that they get.
   std::vector<std::function<void(MonotonicTime)>> before_stop;
+  std::function<void()> on_serving;  // when the start has succeeded; may be null
 };
 
 // Prints the text, and tells the parent process that this one is ready. Serve calls it if needed.

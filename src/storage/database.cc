@@ -91,6 +91,15 @@ int MaxOpenFiles() {
   return std::max<int>(static_cast<int>(limit.rlim_cur / 2), 20);
 }
 
+// RocksDB starts this many for each family, however few files there are.
+int ThreadsToOpen(const std::filesystem::path& path) {
+  constexpr int kFilesOfThread = 16;
+  std::error_code error;
+  int files = 0;
+  for (std::filesystem::directory_iterator file(path, error), end; file != end; file.increment(error)) ++files;
+  return std::clamp(files / kFilesOfThread, 1, 16);
+}
+
 rocksdb::DBOptions DatabaseOptions(const StoreOptions& options, const std::shared_ptr<FatalHandler>& fatal) {
   rocksdb::DBOptions db;
   db.env = EnvOf(options.faults);
@@ -272,6 +281,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   db_options.create_if_missing = create;
   db_options.create_missing_column_families = create;
   db_options.error_if_exists = create;
+  db_options.max_file_opening_threads = ThreadsToOpen(path);
   std::vector<rocksdb::ColumnFamilyDescriptor> descriptors;
   rocksdb::ColumnFamilyOptions default_options;
   default_options.write_buffer_size = 64 << 10;

@@ -39,7 +39,7 @@ with tempfile.TemporaryDirectory(prefix="terrane-installed-") as directory:
     assert "_terrane" in completion
     service = (work / "usr/lib/systemd/system/terrane.service").read_text()
     assert "ExecStart=/usr/bin/terrane serve --config /etc/terrane/terrane.toml\n" in service, service
-    expected = {"terrane", "terrane-meta", "terrane-shard", "terrane-proxy", "terrane-node"}
+    expected = {"terrane", "terrane-meta", "terrane-shard", "terrane-proxy", "terrane-node", "terrane-mongod"}
     others = {path.name for path in (work / "usr/bin").iterdir()} - expected
     assert not others, f"usr/bin has programs that no user needs: {others}"
     # No library brings these files along, and the image has only what the package depends on.

@@ -27,8 +27,11 @@ import closed_database
 import collated_restores
 import compatibility
 import console
+import containers
+import database_users
 import dates
 import downgrade
+import driver_details
 import dumps
 import expression_errors
 import faults_table
@@ -49,6 +52,7 @@ import large_results
 import large_transactions
 import links
 import long_snapshots
+import mongo_monitoring
 import monitoring
 import new_volumes
 import node_changes
@@ -78,6 +82,7 @@ import server_timestamps
 import shard_keys
 import split_events
 import spreading
+import stand_in
 import streams
 import text_and_geo
 import time_series
@@ -86,6 +91,7 @@ import unequal_replicas
 import unique_conversion
 import unique_races
 import upgraded_writes
+import upkeep
 import waiting_streams
 import wire_compression
 import write_events
@@ -96,6 +102,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RefusesEachCommandWithoutItsRole": rights.refuses_each_command_without_its_role,
     "RolesChangeAtOnceAndSurviveARestore": roles.change_at_once_and_survive_a_restore,
     "RolesAllowWhatMongodbAllows": roles.allow_what_mongodb_allows,
+    "UsersOfDatabasesStayApart": database_users.stay_apart,
+    "UsersLogInWithSha1WhereAllowed": database_users.log_in_with_sha_1_where_allowed,
+    "UsersSeeTheirRolesInViews": database_users.see_their_roles_in_views,
+    "UsersAreAudited": database_users.are_audited,
+    "UsersKeepTheirRightsInAnUpgrade": database_users.keep_their_rights_in_an_upgrade,
     "RolesComeWithADump": roles.come_with_a_dump,
     "RunbooksMakeKeysAndIdsUnique": runbooks.make_keys_and_ids_unique,
     "RunbooksChangeShardKeys": runbooks.change_shard_keys,
@@ -153,6 +164,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
     "ErrorsOfExprFailEveryKindOfRequest": expression_errors.fail_every_kind_of_request,
     "CompatibilitySurvivesUpgradesAndRestores": expression_errors.setting_survives_upgrades_and_restores,
+    "DetailsForDriversAreThoseOfMongodb": driver_details.answer_as_mongodb,
+    "MistakesHaveTheCodesOfMongodb": driver_details.give_codes_of_mistakes,
     "DatesAreReadInUsualSpellings": dates.read_usual_spellings,
     "DatesFollowChangesOfTheClock": dates.follow_changes_of_the_clock,
     "DatesKnowOldNamesOfZones": dates.know_old_names_of_zones,
@@ -182,6 +195,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "DiagnosisHasNoDocumentsOrSecrets": health_reports.diagnosis_has_no_documents_or_secrets,
     "ListsCancelsAndTracesRequests": monitoring.lists_cancels_and_traces_requests,
     "AnswersOverloadByName": monitoring.answers_overload_by_name,
+    "OperationsReachAllProxies": mongo_monitoring.operations_reach_all_proxies,
+    "CountsAndObeysParameters": mongo_monitoring.counts_and_obeys_parameters,
+    "MongostatAndMongotopRun": mongo_monitoring.mongostat_and_mongotop_run,
     "RestoresABackupTakenUnderWritesAndMoves": backups.restores_a_backup_taken_under_writes_and_moves,
     "RefusesDamagedBackups": backups.refuses_damaged_backups,
     "RestoresConsistentMomentsIntoOtherShapes": archives.restores_consistent_moments_into_other_shapes,
@@ -288,11 +304,22 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "UnshardsACollection": shard_keys.unshards_a_collection,
     "HashesALaterFieldOfTheKey": shard_keys.hashes_a_later_field,
     "PosesAsAReplicaSet": replica_set.poses_as_a_replica_set,
+    "AnswersToolsAsAReplicaSet": replica_set.answers_tools_as_a_replica_set,
+    "EachCommandWorksOrIsRefusedByName": upkeep.each_command_works_or_is_refused,
+    "CapsACollectionWithoutLosingWrites": upkeep.caps_without_losing_writes,
+    "FsyncLockHoldsWritesAtAllProxies": upkeep.lock_holds_writes_at_all_proxies,
+    "DefaultConcernsReachAllProxies": upkeep.default_concerns_reach_all_proxies,
     "SearchesInEveryRequestLikeMongodb": text_and_geo.searches_in_every_request_like_mongodb,
     "UnusualIndexesSearchLikeMongodb": text_and_geo.unusual_indexes_search_like_mongodb,
     "GeneratedSearchesAgreeWithMongodb": text_and_geo.generated_searches_agree_with_mongodb,
     "RankedCursorsSurviveMoves": text_and_geo.ranked_cursors_survive_moves,
     "DumpsRestoreInBothDirections": dumps.dumps_restore_in_both_directions,
+    "MongodRunsFromAConfigurationFile": stand_in.runs_from_a_configuration_file,
+    "MongodRefusesWhatItCannotObey": stand_in.refuses_what_it_cannot_obey,
+    "MongodDemandsLoginsAndTlsWhenAsked": stand_in.demands_logins_and_tls_when_asked,
+    "MongodFormsAReplicaSet": stand_in.forms_a_replica_set,
+    "MongodKeepsChunksMoving": stand_in.keeps_chunks_moving,
+    "ImageObeysTheRootPasswordAndInitScripts": containers.obeys_the_root_password_and_init_scripts,
     "DriversReachTheInstallations": installations.drivers_reach_the_installations,
     "RunsTheCommandsOfTheComposeFile": installations.runs_the_commands_of_the_compose_file,
     "RunsTheCommandsOfTheStatefulSet": installations.runs_the_commands_of_the_stateful_set,

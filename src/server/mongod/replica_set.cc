@@ -1,0 +1,157 @@
+#include "server/mongod/replica_set.h"
+
+#include <unistd.h>
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_split.h"
+#include "common/endpoint.h"
+#include "common/logging.h"
+#include "frames/sockets.h"
+#include "mongo/protocol/errors.h"
+#include "server/advertise.h"
+#include "server/mongod/json_log.h"
+#include "server/start_again.h"
+#include "terrane/v1/cluster.pb.h"
+
+namespace terrane::server::mongod {
+namespace {
+
+constexpr std::string_view kOnlyAsk = "ask";
+constexpr std::string_view kJoinNow = "join";
+
+bool IsOnThisMachine(const std::string& address) {
+  const absl::StatusOr<frames::OpenPort> port = frames::Listen(address.substr(0, address.rfind(':')) + ":0");
+  if (!port.ok()) return false;
+  for (const int fd : port->sockets) close(fd);
+  return true;
+}
+
+}  // namespace
+
+ReplicaSet::ReplicaSet(const Settings* settings, Membership membership, node::Node* node, mongo::Shared* gateway)
+    : settings_(*settings),
+      node_(*node),
+      gateway_(*gateway),
+      port_(StrCat(settings->port)),
+      socket_(port_),
+      membership_(std::move(membership)),
+      initiated_(!membership_.set.empty()) {}
+
+void ReplicaSet::Start() {
+  AwaitMembers({}, std::chrono::seconds(1)).IgnoreError();  // the other members may start later
+  thread_ = std::thread([this] {
+    while (!stops_) {
+      LogIfPrimary();
+      socket_.Serve(std::chrono::milliseconds(100), [this](const std::string& text) { return AnswerInvitation(text); });
+      if (starts_again_) StartAgain();
+    }
+  });
+}
+
+void ReplicaSet::Stop() {
+  stops_ = true;
+  if (thread_.joinable()) thread_.join();
+}
+
+absl::Status ReplicaSet::Initiate(const std::vector<mongo::SetMember>& members) {
+  const std::lock_guard lock(mutex_);
+  if (initiated_ || starts_again_) return mongo::Error(mongo::Code::kAlreadyInitialized, "already initialized");
+  TERRANE_ASSIGN_OR_RETURN(const std::string own, FindOwnHost(members));
+  if (!own.empty()) {
+    gateway_.topology.Advertise(own);
+    TERRANE_RETURN_IF_ERROR(AwaitMembers({mongo::SetMember{own}}, std::chrono::seconds(60)));
+  }
+  for (const mongo::SetMember& member : members) {
+    if (member.host == own) continue;
+    TERRANE_RETURN_IF_ERROR(Invite(member.host, kJoinNow));
+    TERRANE_RETURN_IF_ERROR(AwaitMembers({member}, std::chrono::seconds(60)));
+  }
+  // Last, so that the command can be repeated after a failure.
+  membership_ = {.set = settings_.gateway.replica_set, .host = own};
+  TERRANE_RETURN_IF_ERROR(membership_.Save(settings_.node.directory));
+  initiated_ = true;
+  gateway_.topology.NoteChange();
+  LogIfPrimary();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReplicaSet::FindOwnHost(const std::vector<mongo::SetMember>& members) const {
+  constexpr mongo::Code kInvalid = mongo::Code::kInvalidReplicaSetConfig;
+  for (const mongo::SetMember& member : members) {
+    if (ListensEverywhere(member.host))
+      return mongo::Error(kInvalid, "drivers cannot connect to the host ", member.host);
+  }
+  // A single host may be one that only the drivers can resolve.
+  if (members.size() <= 1) return members.empty() ? std::string() : members.front().host;
+  std::set<std::string> ports;
+  for (const mongo::SetMember& member : members) {
+    if (ports.insert(PortOf(member.host)).second && IsOnThisMachine(member.host)) continue;
+    return mongo::Error(kInvalid, "member ", member.host,
+                        " must be on this machine, with a port of its own. Across machines or containers, run terrane "
+                        "serve --join with --mongo-replica-set");
+  }
+  const auto own =
+      std::ranges::find_if(members, [this](const mongo::SetMember& member) { return PortOf(member.host) == port_; });
+  if (own == members.end()) return mongo::Error(kInvalid, "no member has the port of this server, ", port_);
+  for (const mongo::SetMember& member : members) {
+    if (member.priority > own->priority)
+      return mongo::Error(kInvalid, member.host, " has a higher priority; send replSetInitiate to that member");
+    if (member.host != own->host) TERRANE_RETURN_IF_ERROR(Invite(member.host, kOnlyAsk));
+  }
+  return own->host;
+}
+
+absl::Status ReplicaSet::Invite(const std::string& host, std::string_view step) const {
+  const absl::Status answer =
+      TellNeighbour(PortOf(host), StrCat(step, "\n", Terms(), "\n", host, "\n", node_.address()));
+  return mongo::WithCode(Annotate(answer, "member " + host), mongo::Code::kNodeNotFound);
+}
+
+absl::Status ReplicaSet::AnswerInvitation(const std::string& text) {
+  const std::vector<std::string> lines = absl::StrSplit(text, '\n');
+  if (lines.size() != 4 || lines[1] != Terms()) return FailedPrecondition("it runs with other options: ", Terms());
+  const Membership asked{.set = settings_.gateway.replica_set, .host = lines[2], .founder = lines[3]};
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock) return FailedPrecondition("it has got replSetInitiate too");
+  if (membership_.founder == asked.founder && membership_.host == asked.host) return absl::OkStatus();
+  if (initiated_ || gateway_.topology.Get().set.hosts_size() > 1)
+    return FailedPrecondition("it is already initialized");
+  v1::ListCollectionsResponse stored;
+  TERRANE_RETURN_IF_ERROR(
+      gateway_.proxy.admin->Run(frames::Call(std::nullopt), "", v1::ListCollectionsRequest(), &stored));
+  if (!stored.collections().empty()) return FailedPrecondition("it has data already");
+  if (lines[0] != kJoinNow) return absl::OkStatus();
+  starts_again_ = true;
+  TERRANE_RETURN_IF_ERROR(node_.AbandonCluster());
+  return asked.Save(settings_.node.directory);
+}
+
+absl::Status ReplicaSet::AwaitMembers(const std::vector<mongo::SetMember>& members, std::chrono::seconds limit) const {
+  const MonotonicTime until = Clock::System()->Now() + limit;
+  for (; !stops_ && Clock::System()->Now() < until; std::this_thread::sleep_for(std::chrono::milliseconds(2))) {
+    const v1::ReplicaSetView view = gateway_.topology.Get().set;
+    const auto is_seen = [&view](const mongo::SetMember& member) {
+      return std::count(view.hosts().begin(), view.hosts().end(), member.host) > 0;
+    };
+    if (!view.primary().empty() && std::ranges::all_of(members, is_seen)) return absl::OkStatus();
+  }
+  return mongo::Error(mongo::Code::kNodeNotFound, "a member has not joined the set; see its log");
+}
+
+std::string ReplicaSet::Terms() const {
+  return StrCat("--replSet ", settings_.gateway.replica_set,
+                settings_.node.proxy.login_mode == access::LoginMode::kRequired ? " --auth" : " --noauth",
+                settings_.gateway.tls.empty() ? "" : " --tlsMode requireTLS");
+}
+
+void ReplicaSet::LogIfPrimary() {
+  if (!initiated_) return;
+  const v1::ReplicaSetView view = gateway_.topology.Get().set;
+  const bool is_primary = view.primary() == view.me();
+  if (was_primary_.exchange(is_primary) != is_primary)
+    LogInfo("repl", is_primary ? kPrimaryMessage : "Transition to SECONDARY from PRIMARY");
+}
+
+}  // namespace terrane::server::mongod

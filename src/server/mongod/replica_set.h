@@ -1,0 +1,58 @@
+// replSetInitiate. Each terrane-mongod begins as a cluster of its own. The one that gets the command invites the other
+// members, which give up their unused clusters and start again as nodes of its cluster.
+#pragma once
+
+#include <atomic>
+#include <mutex>
+#include <optional>
+#include <thread>
+
+#include "mongo/host.h"
+#include "mongo/shared.h"
+#include "server/mongod/dbpath.h"
+#include "server/mongod/neighbours.h"
+#include "server/mongod/settings.h"
+
+namespace terrane::server::mongod {
+
+// Thread-safe.
+class ReplicaSet {
+ public:
+  // All must outlive this object. The gateway need not serve yet.
+  ReplicaSet(const Settings* settings, Membership membership, node::Node* node, mongo::Shared* gateway);
+  ~ReplicaSet() { Stop(); }
+
+  // Call it when the gateway serves.
+  void Start();
+  // Also ends a running Initiate.
+  void Stop();
+
+  bool IsInitiated() const { return initiated_; }
+  absl::Status Initiate(const std::vector<mongo::SetMember>& members);
+
+ private:
+  // Returns the host of this process, once all other members have agreed to join.
+  absl::StatusOr<std::string> FindOwnHost(const std::vector<mongo::SetMember>& members) const;
+  absl::Status Invite(const std::string& host, std::string_view step) const;
+  absl::Status AnswerInvitation(const std::string& text);
+  // Until there is a primary, and drivers see these members.
+  absl::Status AwaitMembers(const std::vector<mongo::SetMember>& members, std::chrono::seconds limit) const;
+  // The options in which all members must agree.
+  std::string Terms() const;
+  void LogIfPrimary();
+
+  const Settings& settings_;
+  node::Node& node_;
+  mongo::Shared& gateway_;
+  const std::string port_;
+  const NeighbourSocket socket_;
+  std::mutex mutex_;  // held during a change of the next two
+  Membership membership_;
+  bool starts_again_ = false;
+  std::atomic<bool> initiated_;
+  std::atomic<bool> was_primary_{false};
+  std::atomic<bool> stops_{false};
+  std::thread thread_;
+};
+
+}  // namespace terrane::server::mongod
