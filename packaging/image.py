@@ -5,6 +5,7 @@ DIRECTORY/terrane-image.tar, which podman and docker load.
 usage: image.py DIRECTORY      it contains terrane_VERSION_ARCH.deb
 """
 import json
+import shlex
 import shutil
 import subprocess
 import sys
@@ -17,7 +18,7 @@ from typing import Any
 UNUSED = ("/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*", "/usr/share/lintian/*",
           "/usr/lib/*/gconv/*")
 NAME = "terrane:latest"
-COMMAND = ("serve", "--dir", "/data", "--listen", "0.0.0.0:7420", "--mongo-listen", "0.0.0.0:27017", "--insecure")
+ENTRY_POINT = Path(__file__).resolve().with_name("terrane-entrypoint.sh")
 
 
 def run(*command: str | Path) -> None:
@@ -31,7 +32,11 @@ def make_root(package: Path, root: Path) -> None:
         f"--hook-dir={hooks}/merged-usr",  # without it, Debian's package for this brings 60 MB of Perl
         f"--hook-dir={hooks}/file-mirror-automount",
         *(f"--dpkgopt=path-exclude={pattern}" for pattern in UNUSED),
-        '--customize-hook=install -d -m 750 "$1/data" && chroot "$1" chown terrane: /data',
+        '--customize-hook=install -d "$1/data/db" && chmod 751 "$1/data" && chmod 750 "$1/data/db"',
+        '--customize-hook=chroot "$1" chown -R terrane: /data',
+        f"--customize-hook=copy-in {shlex.quote(str(ENTRY_POINT))} /usr/local/bin",
+        f'--customize-hook=chmod 755 "$1/usr/local/bin/{ENTRY_POINT.name}"',
+        '--customize-hook=ln -s /usr/bin/terrane-mongod "$1/usr/local/bin/mongod"',
         '--customize-hook=rm -f "$1/etc/resolv.conf" "$1/etc/hostname"',
         "bookworm", root)
 
@@ -43,8 +48,7 @@ def make_layout(root: Path, image: str, architecture: str) -> None:
     run("umoci", "raw", "add-layer", "--image", image, root)
     run("umoci", "config", "--image", image, "--architecture", architecture, "--config.user", "terrane", "--config.volume", "/data",
         "--config.exposedports", "7420/tcp", "--config.exposedports", "27017/tcp",
-        "--config.workingdir", "/data", "--config.entrypoint", "terrane",
-        *(f"--config.cmd={word}" for word in COMMAND))
+        "--config.workingdir", "/data", "--config.entrypoint", f"/usr/local/bin/{ENTRY_POINT.name}")
     run("umoci", "gc", "--layout", layout)
 
 

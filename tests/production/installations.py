@@ -1,11 +1,11 @@
 """Drivers on another machine reach the installations of the manual. Each machine is a network namespace."""
 import re
-import runpy
 import shutil
 from typing import Any
 
 import yaml  # type: ignore[import]
 
+from containers import entry_point
 from machines import probe
 from network_of_test import Network
 from site_of_test import SOURCE, Site, wait_until
@@ -15,8 +15,7 @@ MACHINES = ("db1", "db2", "db3")
 
 def drivers_reach_the_installations(site: Site) -> None:
     network = Network(site, *MACHINES)
-    command = runpy.run_path(str(SOURCE / "packaging/image.py"))["COMMAND"]
-    container = network.start_service("db1", *(word.replace("/data", f"{site.work}/data") for word in command))
+    container = network.start_program("db1", entry_point(site))
     assert network.insert_and_count("mongodb://db1:27017") == 1
     container.terminate()
     container.wait()

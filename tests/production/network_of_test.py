@@ -72,12 +72,15 @@ class Network:
             self.shell("app", f"ip link set {name} master {'apart' if apart else 'eth0'}")
 
     def start_service(self, machine: str, *words: str) -> "subprocess.Popen[bytes]":
+        return self.start_program(machine, [str(self.site.terrane), *words])
+
+    def start_program(self, machine: str, command: list[str], **variables: str) -> "subprocess.Popen[bytes]":
         """Returns when systemd would."""
         path = self.site.work / "notify"
         with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as manager:
             manager.bind(str(path))
             manager.settimeout(60)
-            process = self.site.spawn([*self.on(machine), str(self.site.terrane), *words], f"{machine}.log", NOTIFY_SOCKET=str(path))
+            process = self.site.spawn([*self.on(machine), *command], f"{machine}.log", NOTIFY_SOCKET=str(path), **variables)
             assert manager.recv(100) == b"READY=1"
         path.unlink()
         return process
