@@ -23,8 +23,12 @@ double MillisecondsIn(std::chrono::nanoseconds duration) {
   return static_cast<double>(duration / std::chrono::microseconds(100)) / 10;
 }
 
-bool MayReach(const Account& asking, Actions action, const Operation& operation) {
-  return asking.grants.Allow({action}) || asking.user.name() == operation.account->user.name();
+Operations::Owner ReachOf(const Account& asking, Actions action) {
+  return asking.grants.Allow({action}) ? std::nullopt : Operations::Owner(asking.user.name());
+}
+
+bool IsOwnedBy(Operations::Owner owner, const Operation& operation) {
+  return !owner || *owner == operation.account->user.name();
 }
 
 absl::Status EndedBy(std::string_view cause) {
@@ -78,6 +82,11 @@ class Operations::Running final : public frames::Visit {
 const Account* AccountOf(const frames::Call& call) {
   const auto* const running = dynamic_cast<const Operations::Running*>(call.visit());
   return running == nullptr ? nullptr : running->operation.account.get();
+}
+
+bool CallWrites(const frames::Call& call) {
+  const auto* const running = dynamic_cast<const Operations::Running*>(call.visit());
+  return running != nullptr && running->operation.writes;
 }
 
 std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call) {
@@ -147,7 +156,7 @@ absl::Status Operations::Begin(Operation operation, frames::Call* call) {
       return EndedBy("an operator has cancelled the request");
   }
   if (operation.limited) TERRANE_RETURN_IF_ERROR(TakeRoom(*operation.account));
-  call->SetId(operation.id != 0 ? operation.id : next_id_.fetch_add(1, std::memory_order_relaxed));
+  call->SetId(operation.id != 0 ? operation.id : NewId());
   // In a cluster without users, applications take turns.
   const std::string& user = operation.account->user.name();
   call->SetUser(Crc32c(user.empty() ? operation.application : user));
@@ -239,13 +248,21 @@ void Operations::LogEnd(const Running& running, const workload::EndedRequest& en
 }
 
 std::vector<v1::Operation> Operations::List(const Account& asking, size_t most) const {
+  return ListIf(std::bind_front(IsOwnedBy, ReachOf(asking, action::kInprog)), most);
+}
+
+std::vector<v1::Operation> Operations::ListWithoutDrivers(Owner owner) const {
+  return ListIf([owner](const Operation& one) { return !one.of_driver && IsOwnedBy(owner, one); }, SIZE_MAX);
+}
+
+std::vector<v1::Operation> Operations::ListIf(const std::function<bool(const Operation&)>& wanted, size_t most) const {
   std::vector<v1::Operation> list;
   const MonotonicTime now = clock_.Now();
   for (const Part& part : parts_) {
     std::lock_guard lock(part.mutex);
     std::vector<const Running*> oldest;
     std::ranges::copy_if(part.running, std::back_inserter(oldest),
-                         [&](const Running* running) { return MayReach(asking, action::kInprog, running->operation); });
+                         [&](const Running* running) { return wanted(running->operation); });
     std::ranges::sort(oldest, {}, &Running::began);
     oldest.resize(std::min(oldest.size(), most));
     for (const Running* running : oldest) {
@@ -259,6 +276,7 @@ std::vector<v1::Operation> Operations::List(const Account& asking, size_t most) 
       shown.set_client(operation.origin->address);
       shown.set_running_ms(std::max(MillisecondsIn(now - running->began), 0.0));
       shown.set_cancelled(!running->cancelled.ok());
+      shown.set_writes(operation.writes);
     }
   }
   std::ranges::sort(list, std::greater(), &v1::Operation::running_ms);
@@ -267,21 +285,35 @@ std::vector<v1::Operation> Operations::List(const Account& asking, size_t most) 
 }
 
 absl::Status Operations::Cancel(const Account& asking, uint64_t id) {
-  bool found = false;
+  if (CancelOf(ReachOf(asking, action::kKillOp), id)) return absl::OkStatus();
+  return NotFound("no request ", frames::RequestIdText(id), " is running here; it may have ended");
+}
+
+bool Operations::CancelOf(Owner owner, uint64_t id) {
+  uint64_t found = 0;
   for (Part& part : parts_) {
     std::lock_guard lock(part.mutex);
     for (Running* running : part.running) {
-      if (running->call.id() != id || !MayReach(asking, action::kKillOp, running->operation)) continue;
+      if (!IsIdOf(running->call, id) || !IsOwnedBy(owner, running->operation)) continue;
       running->Cancel(EndedBy("an operator has cancelled the request"));
-      found = true;
+      found = running->call.id();
     }
   }
-  if (!found) return NotFound("no request ", frames::RequestIdText(id), " is running here; it may have ended");
+  if (found == 0) return false;
   const MonotonicTime now = clock_.Now();
   std::lock_guard lock(cancelled_mutex_);
   std::erase_if(cancelled_, [now](const auto& entry) { return entry.second <= now; });
-  cancelled_[id] = now + kCancelledStatementsStay;
-  return absl::OkStatus();
+  cancelled_[found] = now + kCancelledStatementsStay;
+  return true;
+}
+
+void Operations::CancelEach(const absl::flat_hash_set<uint64_t>& ids) {
+  for (Part& part : parts_) {
+    std::lock_guard lock(part.mutex);
+    for (Running* running : part.running) {
+      if (ids.contains(running->call.id())) running->Cancel(EndedBy("an operator has cancelled the request"));
+    }
+  }
 }
 
 void Operations::CancelOverdue() {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -38,6 +39,7 @@ struct Operation {
   bool limited = true;      // counts against the limits and in the statistics, and is logged if it is slow
   bool repeatable = false;  // its client sends it again after an error of the proxy, perhaps to another one
   bool explains = false;    // an option asks for the plan instead of the results, so no block refuses it
+  bool of_driver = false;   // it has come by MongoDB's protocol
   uint64_t id = 0;          // of a statement that has several calls; 0: a new one
   // Makes a cancelled call notice that sooner; may be null. Called under a lock, on any thread, so it must only post a task.
   std::function<void()> interrupt;
@@ -47,6 +49,14 @@ struct Operation {
 
 // The user whose request this is. Null: the call has not passed Operations::Begin.
 const Account* AccountOf(const frames::Call& call);
+bool CallWrites(const frames::Call& call);
+// MongoDB's tools keep an id in 32 bits. This part of it names a request too.
+inline int32_t ShortId(uint64_t id) {
+  return static_cast<int32_t>(id & uint64_t{INT32_MAX});
+}
+inline bool IsIdOf(const frames::Call& call, uint64_t id) {
+  return call.id() != 0 && (call.id() == id || static_cast<uint64_t>(ShortId(call.id())) == id);
+}
 // For a cursor: the shape of the call that opens it, and a later call that counts as a part of that query.
 std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call);
 void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape);
@@ -72,6 +82,12 @@ class Operations {
   std::vector<v1::Operation> List(const Account& asking, size_t most = 1000) const;  // the oldest ones
   // kNotFound: no such request runs.
   absl::Status Cancel(const Account& asking, uint64_t id);
+  // For callers that have checked the rights.
+  using Owner = std::optional<std::string_view>;  // nullopt: any user
+  std::vector<v1::Operation> ListWithoutDrivers(Owner owner) const;
+  bool CancelOf(Owner owner, uint64_t id);
+  void CancelEach(const absl::flat_hash_set<uint64_t>& ids);
+  uint64_t NewId() { return next_id_.fetch_add(1, std::memory_order_relaxed); }
   // Cancels the requests that have run for max_request_time. Call it a few times a second.
   void CancelOverdue();
   // The repeatable requests end with this error.
@@ -98,6 +114,7 @@ class Operations {
  private:
   class Running;
   friend const Account* AccountOf(const frames::Call& call);
+  friend bool CallWrites(const frames::Call& call);
   friend std::shared_ptr<const v1::QueryShape> ShapeOfCall(const frames::Call& call);
   friend void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape);
   // A thread always uses the same part, so that threads seldom meet at a lock.
@@ -108,6 +125,7 @@ class Operations {
     workload::Tally workload;
     StandingQueue::Interval interval;
   };
+  std::vector<v1::Operation> ListIf(const std::function<bool(const Operation&)>& wanted, size_t most) const;
   absl::Status TakeRoom(const Account& account);
   void FreeRoom(const Account& account);
   void EndInterval(MonotonicTime now);

@@ -1,5 +1,6 @@
 #include "metadata/server/metadata_service.h"
 
+#include <deque>
 #include <set>
 
 #include "common/certificate_setting.h"
@@ -12,6 +13,7 @@
 #include "metadata/replica_set_election.h"
 #include "metadata/server/event_parts.h"
 #include "metadata/server/find_shard.h"
+#include "metadata/server/question_relay.h"
 #include "metadata/shard_claims.h"
 #include "rpc/stream.h"
 #include "rpc/unary.h"
@@ -25,6 +27,8 @@ constexpr size_t kChunksOfQuickAnswer = 256;
 
 constexpr int kMetadataThreads = 8;
 constexpr std::chrono::seconds kMetadataDeadline(5);
+constexpr size_t kProxyQuestionsAtOnce = 32;
+constexpr std::chrono::seconds kTimeForAnswers(2);
 
 using EventStream = rpc::ServerStream<v1::WatchEvent>;
 
@@ -52,6 +56,14 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
       if (auto watcher = self.lock()) watcher->PostEnd();
     });
     Pump();
+  }
+
+  // A proxy that does not read its stream misses questions.
+  void Ask(const v1::ProxyQuestion& question) {
+    const auto event = std::make_shared<v1::WatchEvent>();
+    *event->mutable_question() = question;
+    if (std::lock_guard lock(mutex_); questions_.size() < kProxyQuestionsAtOnce) questions_.push_back(event);
+    PostPump();
   }
 
   void End(absl::Status status) {
@@ -87,6 +99,10 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
       if (!event) event = subscription_->Next();
       if (event && in_parts_ && event->chunks_size() > kChunksInAPart) event = (parts_ = EventParts(event)).Next();
       if (!event) cut_off = subscription_->cut_off();
+      if (!event && !questions_.empty()) {
+        event = std::move(questions_.front());
+        questions_.pop_front();
+      }
       writing_ = event != nullptr;
     }
     if (cut_off) return End(why_cut_off_());
@@ -110,6 +126,7 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   std::unique_ptr<WatchHub::Subscription> subscription_;
   bool writing_ = false;
   EventParts parts_;  // of the event that is being written
+  std::deque<SharedEvent> questions_;
   bool over_ = false;
 };
 
@@ -128,6 +145,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunStream<v1::WatchEvent>(
         context, &executor_,
         [this, from = Revision(request->from_revision()), name = request->watcher(), in_parts = request->in_parts(),
+         answerer = request->answerer(),
          proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer())](
             std::shared_ptr<EventStream> stream) {
           // After the barrier, the first event is at least as new as anything that the subscriber has seen at other
@@ -145,6 +163,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
               },
               [this](Watcher* ended) {
                 node_.proxies().Remove(ended);
+                relay_.Remove(ended);
                 std::lock_guard lock(mutex_);
                 std::erase_if(watchers_, [ended](const auto& watcher) { return watcher.get() == ended; });
               });
@@ -153,6 +172,10 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
             watchers_.insert(watcher);
           }
           node_.proxies().Add(watcher.get(), proxy, name, from.value());
+          relay_.Add(watcher.get(), answerer, proxy.endpoint(),
+                     [weak = watcher->weak_from_this()](const v1::ProxyQuestion& question) {
+                       if (const auto alive = weak.lock()) alive->Ask(question);
+                     });
           // This node may have lost the lead since the barrier, and ended all watchers before this one was added.
           if (auto status = node_.CheckLeader(); !status.ok()) return watcher->End(status);
           watcher->Start(node_, from);
@@ -165,6 +188,23 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, const rpc::Done& done) {
       node_.proxies().Confirm(request->watcher(), request->revision());
       done(absl::OkStatus());
+    });
+  }
+
+  grpc::ServerUnaryReactor* AskProxies(grpc::CallbackServerContext* context, const v1::ProxyQuestion* question,
+                                       v1::ProxyAnswers* answers) override {
+    return rpc::RunBlocking(context, &question_executor_, [=, this](const rpc::Call&) -> absl::Status {
+      TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      *answers = relay_.Ask(*question, kTimeForAnswers);
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* AnswerQuestion(grpc::CallbackServerContext* context, const v1::ProxyAnswer* answer,
+                                           v1::ProxyAnswerReceipt*) override {
+    return rpc::RunBlocking(context, &watch_executor_, [=, this](const rpc::Call&) {
+      relay_.Answer(*answer);
+      return node_.CheckLeader();
     });
   }
 
@@ -353,6 +393,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   void Stop() {
     CutOffWatchers();
     executor_.Stop();
+    question_executor_.Stop();
     watch_executor_.Stop();
     clock_executor_.Stop();
   }
@@ -396,9 +437,11 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   const MustWait must_wait_;
   std::mutex mutex_;
   std::set<std::shared_ptr<Watcher>> watchers_;
+  QuestionRelay relay_;
   Executor executor_;
   Executor watch_executor_;
   Executor clock_executor_{"meta-clocks", 1};
+  Executor question_executor_{"questions", kProxyQuestionsAtOnce};
 };
 
 MetadataService::MetadataService(Node* node, MustWait must_wait)

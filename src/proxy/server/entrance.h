@@ -14,10 +14,15 @@
 #include "proxy/transaction/transactions.h"
 #include "routing/route_table.h"
 
+namespace terrane::frames {
+class Clients;
+}
+
 namespace terrane::proxy {
 
 class ChangeStreams;
 class IsolationWatch;
+class Questions;
 
 struct Entrance {
   frames::Loops* loops = nullptr;  // requests that begin on these change no threads
@@ -31,6 +36,9 @@ struct Entrance {
   AdminCalls* admin = nullptr;
   access::Guard* guard = nullptr;  // each request must pass it
   IsolationWatch* isolation = nullptr;
+  Questions* questions = nullptr;
+  const frames::Clients* shard_connections = nullptr;
+  bool is_in_node = false;  // so this process may serve a shard too
   std::chrono::milliseconds default_deadline{};
   std::function<void()> interrupt;  // ProxyServer::Interrupt
 };

@@ -21,6 +21,8 @@
 
 namespace terrane::proxy {
 
+class Questions;
+
 // Thread-safe.
 class MetadataWatcher final : public RouteRefresher {
  public:
@@ -33,8 +35,8 @@ class MetadataWatcher final : public RouteRefresher {
   ~MetadataWatcher() override;
 
   // Starts two threads. Call it once; requests wait until then. The metadata service learns the proxy's address and
-  // feature level.
-  void Start(std::string endpoint, uint32_t feature_level);
+  // feature level. `questions` gets those of other proxies, until Stop.
+  void Start(std::string endpoint, uint32_t feature_level, Questions* questions);
 
   // `then` is called on a thread of the watcher or timer.
   void Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) override;
@@ -61,8 +63,9 @@ class MetadataWatcher final : public RouteRefresher {
   access::QueryBlocks* const blocks_;   // gets each event before the users, because they let the first request in
   Timer* const timer_;
   const std::function<void(std::vector<std::string>)> on_nodes_;
-  std::string endpoint_;  // const after Start, like the next one
+  std::string endpoint_;  // const after Start, like the next two
   uint32_t feature_level_ = 0;
+  Questions* questions_ = nullptr;
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false;

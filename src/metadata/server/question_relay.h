@@ -1,0 +1,52 @@
+// Passes the question of one proxy to all others, and gathers their answers. So proxies need not reach each other, and
+// accept such questions only from the metadata service.
+#pragma once
+
+#include <chrono>
+#include <condition_variable>
+#include <functional>
+#include <map>
+#include <mutex>
+#include <string>
+
+#include "common/random.h"
+#include "terrane/v1/proxy_questions.pb.h"
+
+namespace terrane::metadata {
+
+// Thread-safe.
+class QuestionRelay {
+ public:
+  using Send = std::function<void(const v1::ProxyQuestion&)>;
+  // `name` is WatchRequest.answerer. A new stream of a proxy replaces its old one. `send` must not block.
+  void Add(const void* stream, uint64_t name, std::string endpoint, Send send);
+  void Remove(const void* stream);
+
+  // Blocks for at most `patience`. A proxy that has missed a question still gets the next ones, but is not awaited until it
+  // has answered one.
+  v1::ProxyAnswers Ask(v1::ProxyQuestion question, std::chrono::nanoseconds patience);
+  void Answer(const v1::ProxyAnswer& answer);
+
+ private:
+  struct Proxy {
+    const void* stream = nullptr;
+    std::string endpoint;
+    Send send;
+    bool is_silent = false;
+  };
+  struct Round {
+    std::map<uint64_t, std::string> missing;  // names and endpoints
+    v1::ProxyAnswers answers;
+    size_t bytes = 0;
+  };
+  // REQUIRES: mutex_
+  bool AwaitsAny(const Round& round) const;
+
+  std::mutex mutex_;
+  std::condition_variable changed_;
+  std::map<uint64_t, Proxy> proxies_;
+  std::map<uint64_t, Round*> rounds_;
+  uint64_t last_id_ = Random::SystemSeed();  // an answer may be meant for an earlier leader
+};
+
+}  // namespace terrane::metadata
