@@ -36,6 +36,12 @@ void ProcessRecord::AddLogLine(std::string_view level, std::string_view line) {
   const std::lock_guard lock(mutex_);
   if (lines_.size() == kLinesKept) lines_.pop_front();
   lines_.push_back(std::move(whole));
+  ++written_;
+}
+
+int64_t ProcessRecord::LinesWritten() const {
+  const std::lock_guard lock(mutex_);
+  return written_;
 }
 
 std::vector<std::string> ProcessRecord::LogLines() const {

@@ -2,6 +2,7 @@
 // the log goes.
 #pragma once
 
+#include <cstdint>
 #include <deque>
 #include <mutex>
 #include <string>
@@ -23,11 +24,13 @@ class ProcessRecord {
   void AddLogLine(std::string_view level, std::string_view line);
   // Oldest first.
   std::vector<std::string> LogLines() const;
+  int64_t LinesWritten() const;
 
  private:
   mutable std::mutex mutex_;
   std::vector<std::string> settings_;
   std::deque<std::string> lines_;
+  int64_t written_ = 0;
 };
 
 }  // namespace terrane

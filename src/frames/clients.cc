@@ -109,7 +109,13 @@ std::map<std::string, Travel> Clients::Travels(MonotonicTime until) const {
       std::lock_guard lock(answers->mutex);
       for (const auto& [endpoint, server] : of->servers) {
         Travel& known = answers->travels[endpoint];
-        if (Travel travel = TravelTo(server); travel.way > known.way) known = std::move(travel);
+        Travel travel = TravelTo(server);
+        if (travel.way == Travel::Way::kFrames) ++(server.peer->has_calls() ? known.busy : known.idle);
+        if (server.connecting) ++known.connecting;
+        known.made += server.connections_made;
+        if (travel.way <= known.way) continue;
+        known.way = travel.way;
+        known.why = std::move(travel.why);
       }
       if (--answers->missing == 0) answers->complete.notify_one();
     });
@@ -139,6 +145,7 @@ void Clients::Connect(OfLoop* of, const std::string& endpoint) {
       }
       auto connection = std::make_shared<ClientConnection>(of->loop, std::move(stream->value()), options_.hybrid_clock);
       connection->Open();
+      ++server.connections_made;
       if (!options_.cluster.empty()) connection->NameCluster(options_.cluster);
       server.leave = [connection] { connection->Close(); };
       server.peer = std::move(connection);

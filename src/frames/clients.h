@@ -32,6 +32,11 @@ struct Travel {
   enum class Way { kUnused, kNoConnection, kFrames, kWithinProcess };
   Way way = Way::kUnused;
   std::string why;  // there is no connection
+  // The connections of all loops.
+  int64_t busy = 0;
+  int64_t idle = 0;
+  int64_t connecting = 0;
+  int64_t made = 0;
 };
 
 // Thread-safe.
@@ -69,6 +74,7 @@ class Clients final : public PeerFinder {
     std::function<void()> leave;  // ends the peer's calls
     bool within_process = false;
     bool connecting = false;
+    int64_t connections_made = 0;
     MonotonicTime try_again{0};
     absl::Status failure;                                  // of the last attempt to connect
     std::string host;                                      // empty: the connection was made without a name

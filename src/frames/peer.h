@@ -44,6 +44,7 @@ class Peer {
             Then then);
   // Ends the call with kCancelled, if it is still running.
   void Cancel(uint32_t call);
+  bool has_calls() const { return !pending_.empty(); }
   // Whether it can take no more calls.
   virtual bool gone() const = 0;
   // Runs the task on the loop's thread. For any thread.

@@ -9,6 +9,8 @@
 #include "common/utf8.h"
 #include "mongo/catalog/collection_kinds.h"
 #include "mongo/concerns.h"
+#include "mongo/monitoring/counting.h"
+#include "mongo/monitoring/shown_command.h"
 #include "mongo/protocol/cluster_time.h"
 #include "rpc/scram.h"
 
@@ -65,7 +67,8 @@ absl::StatusOr<std::string> SessionOf(std::string_view lsid, std::string_view us
 }
 
 void Command::ReadSession() {
-  if (const std::string_view lsid = arguments.Document("lsid"); !lsid.empty()) {
+  const std::string_view lsid = arguments.Document("lsid");
+  if (!lsid.empty()) {
     absl::StatusOr<std::string> id = SessionOf(lsid, user());
     arguments.Fail(id.status());
     session = std::move(id).value_or("");
@@ -75,6 +78,9 @@ void Command::ReadSession() {
   if (transaction_number && (session.empty() || *transaction_number > kGreatestNumber)) {
     arguments.Fail(Error(Code::kInvalidOptions, "txnNumber needs an lsid, and is at most ", kGreatestNumber));
   }
+  // A stranger must not fill the table.
+  if (!session.empty() && (call_->visit() != nullptr || !shared.proxy.guard->users().HasUsers()))
+    shared.sessions.Use(session, lsid, user(), transaction_number.has_value(), began);
 }
 
 v1::WriteAuthor Command::Author() {
@@ -105,7 +111,7 @@ absl::Status Command::ReadTransaction() {
                  "a command in a transaction needs lsid, txnNumber and autocommit: false; the first one also "
                  "startTransaction: true");
   }
-  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, {*transaction_number, began}).status());
+  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, {*transaction_number}).status());
   transaction_id.emplace().set_session(session.data(), session.size());
   transaction_id->set_statement(((*transaction_number + 1) << kIndexBits) - 1);
   transaction_number.reset();
@@ -147,6 +153,7 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
                               .limited = limited,
                               .repeatable = repeatable,
                               .explains = known_name == "aggregate" && arguments.Flag("explain"),
+                              .of_driver = true,
                               .interrupt = interrupt};
   if (limited) {
     ReadQuery(request, &operation);
@@ -154,6 +161,7 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
   }
   entered_with_ = need.actions;
   absl::Status status = shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
+  if (status.ok()) NoteAccess(need);
   // Sessions belong to their users. Without the user, the statement would miss its transaction, and the driver would run
   // that again instead of reporting the refusal.
   if (!status.ok() && arguments.Any("autocommit"))
@@ -173,6 +181,18 @@ absl::Status Command::CheckBlocks(const std::vector<std::string_view>& statement
   return absl::OkStatus();
 }
 
+void Command::NoteAccess(const access::Need& need) const {
+  if (is_only_checked) return;
+  access::Guard& guard = *shared.proxy.guard;
+  if (guard.audits_access()) guard.NoteAccess({user(), peer.origin.address, call_->id()}, name, need, &accessed_);
+}
+
+absl::Status Command::Require(const access::Need& need) const {
+  TERRANE_RETURN_IF_ERROR(shared.proxy.guard->Require(*call_, peer.origin, need, name));
+  NoteAccess(need);
+  return absl::OkStatus();
+}
+
 absl::Status Command::RequireForContent(const google::protobuf::Message& content) const {
   return access::CheckContent(account(), shared.proxy.guard->users(), content,
                               [this](const access::Need& need) { return Require(need); });
@@ -184,6 +204,7 @@ absl::Status Command::RequireWrite(std::string_view target, access::Actions acti
 }
 
 absl::Status Command::End(absl::Status status) {
+  if (!is_only_checked) CountEnd(*this, status);
   if (query_ && call_->visit() != nullptr) shared.profiler.Note(*this, *query_, status);
   return call_->End(std::move(status));
 }
@@ -192,6 +213,7 @@ absl::Status Command::ReadCommonOptions() {
   call_->waivers().shard_key = true;
   call_->waivers().equal_ids = !FollowsMongoDb();
   arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
+  arguments.Refuse({"encryptionInformation"});
   ReadSession();
   ReadTimes();
   if (arguments.status().ok()) TERRANE_RETURN_IF_ERROR(ReadTransaction());
@@ -209,6 +231,19 @@ absl::Status Command::ReadCommonOptions() {
   }
   TERRANE_ASSIGN_OR_RETURN(durable, asked);
   return arguments.status();
+}
+
+bool Command::IsCommonField(std::string_view field) const {
+  constexpr std::array<std::string_view, 5> kOptions = {"lsid", "comment", "maxTimeMS", "readConcern", "writeConcern"};
+  return field == name || field.starts_with('$') || field.starts_with("api") || std::ranges::count(kOptions, field) > 0;
+}
+
+void Command::NoteBatch(int64_t cursor, int64_t documents) {
+  if (name != "bulkWrite" && (query_ || awaits_changes)) shared.counters.Add(Counter::kReturned, documents);
+  if (cursor == 0) return;
+  if (kind != Kind::kGetMore)
+    shared.cursors.NoteOrigin(cursor, ShownCommand(request, kind, kShortCommandBytes), arguments.IsSet("awaitData"));
+  shared.cursors.NoteBatch(cursor, documents);
 }
 
 absl::Status CheckNamespace(std::string_view name) {
@@ -284,7 +319,8 @@ std::string Command::Answer(absl::Status status) {
   } else {
     first_field.clear();
     reply = Object("ok", 0.0);
-    AppendError(status, collection, "", &reply);
+    repeats = false;
+    AppendError(WithChosenCode(status), collection, "", &reply);
     const std::string_view label = LabelOf(status, work());
     ArrayBuilder fitting;
     if (!label.empty()) fitting.Add(label);
@@ -294,7 +330,8 @@ std::string Command::Answer(absl::Status status) {
     if (!labels && fitting.size() > 0) labels = fitting.Finish();
   }
   if (labels) reply.AppendArray("errorLabels", *labels);
-  if (arguments.Any("lsid")) {
+  // A new client learns the time from its handshake.
+  if (arguments.Any("lsid") || tells_time) {
     const uint64_t written = call_->write_time();
     const uint64_t latest = std::max<uint64_t>({shared.proxy.hybrid_clock->Latest(), written, 1});
     AppendClusterTime(latest, written != 0 ? written : latest, &reply);

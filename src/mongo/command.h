@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,8 @@
 #include "mongo/task.h"
 
 namespace terrane::mongo {
+
+inline constexpr std::string_view kUnknownCommand = "<UNKNOWN>";
 
 // Use it on the loop of its connection only.
 class Command {
@@ -28,10 +31,10 @@ class Command {
   // REQUIRES: Enter has succeeded.
   const access::Account& account() const { return *access::AccountOf(*call_); }
   // Further checks, which the audit log records if they fail. Both REQUIRE the same.
-  absl::Status Require(const access::Need& need) const {
-    return shared.proxy.guard->Require(*call_, peer.origin, need, name);
-  }
+  absl::Status Require(const access::Need& need) const;
   absl::Status RequireForContent(const google::protobuf::Message& content) const;
+  // Records a need that was granted, if the audit log wants it.
+  void NoteAccess(const access::Need& need) const;
   // For a write to this collection, with the command's bypassDocumentValidation.
   absl::Status RequireWrite(std::string_view target, access::Actions actions) const;
   // For all statements of a write. Enter has compared only the first one with the blocked shapes.
@@ -44,6 +47,8 @@ class Command {
   absl::Status End(absl::Status status);
   // Reads sessions, concerns and read preference into the fields below.
   absl::Status ReadCommonOptions();
+  // Whether the field is the command's name, or one that any command may have.
+  bool IsCommonField(std::string_view field) const;
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
   void ReadCollection();
   void ReadBypass() {
@@ -84,12 +89,24 @@ class Command {
     transaction = std::move(joined);
     call_->Attach(transaction->ForCall());
   }
+  std::string_view WriteConcern() {
+    return default_write_concern.empty() ? arguments.Document("writeConcern") : default_write_concern;
+  }
   // Of its transaction.
   v1::WriteAuthor Author();
   // Whether the cluster answers as MongoDB does where version 0.1 differs (common/compatibility.h).
   bool FollowsMongoDb() const { return shared.proxy.routes->Get()->compatibility() == Compatibility::kMongoDb; }
+  // The error with the code that this setting chooses.
+  absl::Status WithChosenCode(const absl::Status& error) const {
+    return FollowsMongoDb() ? WithCodeOfMistake(error) : error;
+  }
   // What the command is to a driver that decides about retries.
   Work work();
+
+  // Set if the command is for documents.
+  const std::optional<workload::Query>& query() const { return query_; }
+  // Call it for each batch of an answer. `cursor`: 0 if none stays open.
+  void NoteBatch(int64_t cursor, int64_t documents);
 
   // Runs a function that may block.
   Task OnWorker(const std::function<absl::Status()>& work);
@@ -111,6 +128,8 @@ class Command {
   const ValueView value;  // of the first field
   const MonotonicTime began = Clock::System()->Now();
   Arguments arguments;
+  std::string_view known_as = kUnknownCommand;  // these two come from the table of commands
+  Kind kind = Kind::kCommand;
   std::string collection;  // database.collection
   std::string variables;   // BSON with the values of `let`, or empty
 
@@ -127,6 +146,7 @@ class Command {
   std::optional<std::chrono::milliseconds> wait_time;
   v1::ReadOptions read;
   v1::Durability durable = v1::MAJORITY;
+  std::string default_write_concern;  // BSON; empty: the command's own counts
 
   std::function<void()> interrupt;    // calls Cancel soon; for any thread
   bool repeatable = false;            // drivers send it again after an error of the proxy. Set it before Enter
@@ -135,6 +155,8 @@ class Command {
   Builder reply;                      // without `ok`
   std::string first_field;            // of the answer, before `reply`. A batch is kept apart, to be copied only once
   std::optional<std::string> labels;  // array for errorLabels; nullopt: those that fit the error
+  bool tells_time = false;            // also without a session
+  bool is_only_checked = false;       // by terraneCheck, so it is neither counted nor audited as an access
   bool close_connection = false;      // instead of an answer
   bool repeats = false;               // after its answer, as if the client had sent it again
 
@@ -147,6 +169,7 @@ class Command {
   void ReadTimes();
 
   access::Actions entered_with_ = 0;
+  mutable std::set<std::string> accessed_;
   access::SharedAccount refused_;         // the user of a statement of a transaction that Enter has refused
   std::optional<workload::Query> query_;  // set: the profiler may want the command
   std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set

@@ -2,10 +2,14 @@
 #pragma once
 
 #include "mongo/command.h"
+#include "mongo/command_table.h"
 
 namespace terrane::mongo {
 
 // Checks what all commands have in common, and runs the command.
 Task Dispatch(Command& command);
+
+// Only those checks. They have no effect. REQUIRES: the command names no session and no time.
+absl::Status AdmitForCheck(Command& command, const KnownCommand* known, bool in_transaction);
 
 }  // namespace terrane::mongo

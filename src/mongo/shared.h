@@ -1,7 +1,6 @@
 // What all connections of a gateway share. Everything is thread-safe.
 #pragma once
 
-#include <array>
 #include <atomic>
 #include <functional>
 #include <mutex>
@@ -14,7 +13,11 @@
 #include "common/machine_memory.h"
 #include "common/timer.h"
 #include "document/object_id.h"
+#include "mongo/catalog/uncommitted.h"
+#include "mongo/monitoring/counters.h"
 #include "mongo/monitoring/profiler.h"
+#include "mongo/monitoring/usage.h"
+#include "mongo/monitoring/verbosity.h"
 #include "mongo/read/cursors.h"
 #include "mongo/server/topology.h"
 #include "mongo/session/sessions.h"
@@ -24,11 +27,7 @@
 namespace terrane::mongo {
 
 class Command;
-
-// What a command does, as serverStatus counts it.
-enum class Kind { kInsert, kQuery, kUpdate, kDelete, kGetMore, kCommand };
-inline constexpr std::array<std::string_view, 6> kKindNames = {"insert", "query",   "update",
-                                                               "delete", "getmore", "command"};
+class Host;
 
 // The other end of a connection.
 struct Peer {
@@ -44,15 +43,22 @@ struct Peer {
   std::optional<Login> login;
   bool introduced = false;          // it has described itself in a hello
   std::optional<int64_t> streamed;  // the counter of the topology in the last answer of its stream of hellos
-  std::string application;          // written under Shared::peers_mutex
+  std::string application;          // written under Shared::peers_mutex, like the next one
+  std::string description;          // BSON, from its first hello
+  const frames::Loop* const loop = frames::Loop::Current();
+  Command* command = nullptr;  // the running one; only for that loop
+  std::atomic<Doing> doing{Doing::kNothing};
+  std::atomic<bool> in_transaction{false};
 };
 
 struct Shared {
   proxy::Entrance proxy;
-  std::string address;  // on which the gateway listens
-  std::string version;  // this one and the next: of Terrane
+  Host* host = nullptr;  // null: the program is not terrane-mongod
+  std::string address;   // on which the gateway listens
+  std::string version;   // this one and the next: of Terrane
   std::string commit;
   std::function<Task(Command&)> run;
+  bool has_fail_points = false;  // `run` is that of a test
   int64_t max_connections = 0;
   const std::string service_id = document::GenerateObjectId();
   const MonotonicTime started = Clock::System()->Now();
@@ -64,7 +70,11 @@ struct Shared {
   CallCounter statements{""};  // that fill cursors
   Cursors cursors;
   Sessions sessions;
+  Creators creators;
   Profiler profiler;
+  Counters counters;
+  Usage usage;
+  Verbosity verbosity;
   Topology topology;
   Timer timer;
   Executor workers{"mongo", ThreadsForBackground()};  // for calls to the metadata service
@@ -72,11 +82,8 @@ struct Shared {
   std::atomic<bool> changes_zones{false};  // such commands read and then write, so they take turns
 
   std::mutex peers_mutex;
-  std::set<const Peer*> peers;
+  std::set<Peer*> peers;
   std::atomic<int32_t> connections_made{0};
-  std::array<std::atomic<int64_t>, kKindNames.size()> commands{};
-  std::atomic<int64_t> bytes_in{0};
-  std::atomic<int64_t> bytes_out{0};
 };
 
 }  // namespace terrane::mongo

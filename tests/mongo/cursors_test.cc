@@ -49,7 +49,7 @@ TEST(CursorsTest, EndsTheStatementOfACursorThatIsIdleForTenMinutes) {
   cursors.Expire(minutes(60));
   cursors.GiveBack(id, minutes(60));
   cursors.Expire(minutes(69));
-  EXPECT_EQ(cursors.size(), 1);
+  EXPECT_EQ(cursors.Count().open, 1);
   cursors.Expire(minutes(71));
   EXPECT_EQ(CodeOf(cursors.Borrow(id, "t.c").status()), Code::kCursorNotFound);
   EXPECT_EQ(continues, false);

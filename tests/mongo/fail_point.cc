@@ -67,8 +67,6 @@ std::string FailPoint::Trigger(const Command& command) {
 
 Task FailPoint::Run(Command& command) {
   if (command.name == "configureFailPoint") co_return Configure(command);
-  // The drivers' test runners ask whether the server has fail points.
-  if (command.name == "getParameter") command.reply.Append("enableTestCommands", true);
   const std::string bson = Trigger(command);
   Arguments data("data", bson);
   if (data.Flag("blockConnection")) {

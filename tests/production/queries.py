@@ -138,6 +138,6 @@ def answers_the_commands_of_mongodb(site: Site) -> None:
     assert db.system.profile.find_one() is None
 
     list(db.orders.find({"status": SECRET}, comment="report 7"))
-    slow = [json.loads(line)["attr"] for line in db.client.admin.command("getLog", "global")["log"]][-1]
+    slow = [json.loads(line)["attr"] for line in db.client.admin.command("getLog", "global")["log"] if "Slow query" in line][-1]
     assert (slow["ns"], slow["planSummary"], slow["docsExamined"]) == ("shop.orders", "COLLSCAN", 59_999) and SECRET not in str(slow)
     wait_until(lambda: re.search(r'plan=scan .* documents=59999 .*comment="report 7"', cluster.log("p1")), "the log has the slow request")

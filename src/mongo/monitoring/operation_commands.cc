@@ -1,73 +1,114 @@
-// currentOp and killOp. Both are about the requests of this proxy, whichever protocol they have come by.
-#include <map>
+// currentOp, $currentOp and killOp. They reach the requests of all proxies, whichever protocol they have come by.
+#include <algorithm>
 
-#include "absl/strings/numbers.h"
-#include "mongo/admin.h"
+#include "access/rights.h"
 #include "mongo/commands.h"
+#include "mongo/monitoring/activity.h"
+#include "mongo/monitoring/proxy_questions.h"
+#include "mongo/monitoring/shown_command.h"
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/local_pipeline.h"
+#include "mongo/server/replica_set.h"
+#include "mongo/server/write_lock.h"
 
 namespace terrane::mongo {
+namespace {
 
-Documents RunningOperations(const Command& command) {
-  const std::vector<v1::Operation> operations =
-      command.shared.proxy.guard->operations().List(command.account(), SIZE_MAX);
-  std::lock_guard lock(command.shared.peers_mutex);
-  std::map<std::string_view, const Peer*> drivers;
-  for (const Peer* peer : command.shared.peers) drivers[peer->address] = peer;
-  Documents documents;
-  for (const v1::Operation& operation : operations) {
-    uint64_t id = 0;
-    if (!absl::SimpleHexAtoi(operation.id(), &id)) continue;
-    Builder report =
-        Object("type", "op").Append("host", command.shared.address).Append("opid", static_cast<int64_t>(id));
-    if (const auto driver = drivers.find(operation.client()); driver != drivers.end()) {
-      const Peer& peer = *driver->second;
-      report.Append("desc", StrCat("conn", peer.id))
-          .Append("connectionId", peer.id)
-          .Append("appName", peer.application);
-    }
-    report.Append("client", operation.client()).Append("active", true).Append("op", "command");
-    report.Append("ns", operation.collection()).Append("command", Object(operation.name(), 1));
-    report.Append("queryShape", operation.filter()).Append("killPending", operation.cancelled());
-    if (!operation.user().empty())
-      report.Append("effectiveUsers", ArrayBuilder().Add(Object("user", operation.user()).Append("db", "admin")));
-    const auto microseconds = static_cast<int64_t>(operation.running_ms() * 1000);
-    report.Append("secs_running", microseconds / 1'000'000).Append("microsecs_running", microseconds);
-    documents.push_back(report.Finish());
-  }
-  return documents;
+// A user who may not see the requests of others gets their own.
+v1::ProxyQuestion QuestionForActivity(const Command& command, bool all_users) {
+  v1::ProxyQuestion question;
+  if (!all_users || !command.account().grants.Allow({access::action::kInprog}))
+    question.set_user(std::string(command.user()));
+  question.mutable_activity()->set_command_bytes(kLongCommandBytes);
+  question.mutable_activity()->set_short_ids(!ShowsShards(command));  // tools expect 32 bits of a mongod
+  return question;
 }
 
-absl::Status CurrentOp(Command& command) {
-  // All fields that are not options of commands form a filter.
+Task AskForActivity(Command& command, const v1::ProxyQuestion& question, bool all_proxies, Documents* documents) {
+  v1::ProxyAnswers answers;
+  TERRANE_CO_RETURN_IF_ERROR(co_await AskProxies(command, question, all_proxies, &answers));
+  AppendIncomplete(command, answers);
+  *documents = ActivityIn(command.shared, question.activity(), &answers);
+  co_return absl::OkStatus();
+}
+
+std::string FilterOfCurrentOp(const Command& command) {
+  constexpr std::array<std::string_view, 4> kOperators = {"$or", "$and", "$nor", "$expr"};
   Builder filter;
   for (const Field& field : Fields(command.request.command)) {
-    const bool combines = field.name == "$or" || field.name == "$and" || field.name == "$nor";
-    const bool option = field.name == command.name || field.name == "lsid" || field.name == "comment" ||
-                        field.name == "maxTimeMS" || field.name.starts_with("api") || field.name.starts_with('$');
-    if (combines || !option) filter.AppendElement(field.element);
+    if (std::ranges::count(kOperators, field.name) > 0 || !command.IsCommonField(field.name))
+      filter.AppendElement(field.element);
   }
-  Documents documents = RunningOperations(command);
-  TERRANE_RETURN_IF_ERROR(KeepMatches(FilterWithErrors(command, filter.Finish()), &documents));
+  return FilterWithErrors(command, filter.Finish());
+}
+
+}  // namespace
+
+Task CurrentOp(Command& command) {
+  constexpr size_t kMostBytes = size_t{15} << 20;
+  v1::ProxyQuestion question = QuestionForActivity(command, !command.arguments.Flag("$ownOps"));
+  question.mutable_activity()->set_idle_connections(command.arguments.Flag("$all"));
+  question.mutable_activity()->set_idle_sessions(command.FollowsMongoDb());
+  Documents documents;
+  TERRANE_CO_RETURN_IF_ERROR(co_await AskForActivity(command, question, /*all_proxies=*/true, &documents));
+  TERRANE_CO_RETURN_IF_ERROR(KeepMatches(FilterOfCurrentOp(command), &documents));
   ArrayBuilder running;
-  for (const std::string& document : documents) running.AddDocument(document);
+  size_t bytes = 0;
+  for (const std::string& document : documents) {
+    bytes += document.size();
+    if (bytes <= kMostBytes) running.AddDocument(document);
+  }
   command.reply.Append("inprog", running);
-  return absl::OkStatus();
+  if (bytes > kMostBytes) command.reply.Append("truncated", true);
+  if (WritesAreLocked(command.shared)) command.reply.Append("fsyncLock", true);
+  co_return absl::OkStatus();
+}
+
+Task ReportOperations(Command& command, std::string_view options, Documents* documents) {
+  constexpr size_t kWholeCommandBytes = size_t{1} << 20;
+  Arguments fields("$currentOp", options);
+  v1::ProxyQuestion question = QuestionForActivity(command, fields.Flag("allUsers", !command.FollowsMongoDb()));
+  v1::ProxyQuestion::Activity& asked = *question.mutable_activity();
+  asked.set_idle_connections(fields.Flag("idleConnections"));
+  asked.set_idle_cursors(fields.Flag("idleCursors"));
+  asked.set_idle_sessions(fields.Flag("idleSessions", command.FollowsMongoDb()));
+  asked.set_command_bytes(fields.Flag("truncateOps") ? kShortCommandBytes : kWholeCommandBytes);
+  const bool all_proxies = !fields.Flag("localOps");
+  fields.Ignore({"targetAllNodes", "backtrace"});
+  if (command.FollowsMongoDb()) {
+    TERRANE_CO_RETURN_IF_ERROR(fields.status());
+    TERRANE_CO_RETURN_IF_ERROR(WithCode(fields.Finish(), Code::kFailedToParse));
+  }
+  co_return co_await AskForActivity(command, question, all_proxies, documents);
 }
 
 Task KillOp(Command& command) {
   const std::optional<ValueView> given = command.arguments.Any("op");
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   const std::optional<int64_t> id = given ? given->ToInt64() : std::nullopt;
-  if (!id) co_return Error(Code::kBadValue, "killOp needs the field 'op' with an opid of currentOp, which is a number");
-  v1::CancelOperationRequest request;
-  v1::CancelOperationResponse response;
-  request.set_id(frames::RequestIdText(static_cast<uint64_t>(*id)));
-  const absl::Status status = co_await CallAdmin(command, request, &response);
+  if (!id) {
+    co_return Error(given && !given->IsNumber() ? Code::kTypeMismatch : Code::kBadValue,
+                    "killOp needs the field 'op' with an opid of currentOp, which is a number");
+  }
+  v1::ProxyQuestion question;
+  question.set_cancel(static_cast<uint64_t>(*id));
+  if (!command.account().grants.Allow({access::action::kKillOp})) question.set_user(std::string(command.user()));
+
+  access::AuditLog& audit = command.shared.proxy.guard->audit();
+  const access::Actor actor{command.user(), command.peer.origin.address, command.call().id()};
+  v1::CancelOperationRequest audited;
+  audited.set_id(frames::RequestIdText(question.cancel()));
+  const std::string_view name = access::RuleFor(v1::CancelOperationRequest::descriptor()).name;
+  audit.Began(actor, name, audited);
+  v1::ProxyAnswers answers;
+  const absl::Status status = co_await AskProxies(command, question, /*all_proxies=*/true, &answers);
+  const bool found = std::ranges::any_of(answers.answers(), &v1::ProxyAnswer::cancelled);
+  audit.Ended(actor, name, found || !status.ok() ? status : NotFound("no such request is running"));
+
   // As in MongoDB, an operation that has ended is no error.
-  command.reply.Append("info", status.ok() ? "attempting to kill op" : "no such operation is running at this proxy");
-  co_return absl::IsNotFound(status) ? absl::OkStatus() : status;
+  command.reply.Append("info", found ? "attempting to kill op" : "no such operation was found");
+  if (!found) AppendIncomplete(command, answers);
+  co_return status;
 }
 
 }  // namespace terrane::mongo

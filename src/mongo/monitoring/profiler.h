@@ -10,7 +10,9 @@
 
 #include "absl/status/statusor.h"
 #include "access/actions.h"
+#include "common/clock.h"
 #include "common/random.h"
+#include "common/search_work.h"
 #include "mongo/bson.h"
 #include "workload/query_shape.h"
 
@@ -26,9 +28,17 @@ inline bool IsProfile(std::string_view collection) {
   return access::Need::On(collection, 0).collection == kProfileCollection;
 }
 
+// "COLLSCAN", or "IXSCAN" with the name of each index. Empty: no shard has searched.
+std::string PlanSummary(const SearchWork& work);
+
 // Thread-safe.
 class Profiler {
  public:
+  static constexpr size_t kMostLines = 1024;
+  struct Line {
+    WallTime time;
+    std::string json;
+  };
   struct Setting {
     int level = 0;       // 1: slow commands; 2: all
     std::string filter;  // BSON; set: at level 1 it chooses the commands, instead of time and chance
@@ -37,6 +47,8 @@ class Profiler {
   // Call it just before the command's call ends.
   void Note(const Command& command, const workload::Query& query, const absl::Status& status);
 
+  // For the databases without a setting of their own.
+  void SetUsualLevel(int level);
   Setting SettingOf(std::string_view database) const;
   absl::Status Set(std::string_view database, Setting setting);
   double sample_rate() const { return sample_rate_; }
@@ -47,7 +59,7 @@ class Profiler {
   // IllegalOperation: the profiler is on.
   absl::Status Drop(std::string_view database);
   // Lines of JSON without users' values, and how many there have been.
-  std::pair<std::vector<std::string>, int64_t> SlowLines() const;
+  std::pair<std::vector<Line>, int64_t> SlowLines() const;
 
  private:
   bool IsSampled();
@@ -58,11 +70,12 @@ class Profiler {
   std::atomic<double> sample_rate_{1};
   std::atomic<int64_t> next_id_{1};
   mutable std::mutex mutex_;
+  int usual_level_ = 0;
   Random random_{Random::SystemSeed()};
   std::map<std::string, Setting, std::less<>> settings_;
   std::deque<std::pair<std::string, std::string>> entries_;  // database and document
   size_t bytes_ = 0;                                         // of entries_
-  std::deque<std::string> lines_;
+  std::deque<Line> lines_;
   int64_t written_lines_ = 0;
 };
 

@@ -1,32 +1,15 @@
 #include "mongo/monitoring/report_stages.h"
 
 #include "mongo/admin.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "mongo/catalog/index_specs.h"
 #include "mongo/catalog/sizes.h"
 #include "mongo/commands.h"
+#include "mongo/monitoring/proxy_questions.h"
 #include "terrane/v1/workload.pb.h"
 
 namespace terrane::mongo {
 namespace {
-
-Task ReportSizes(Command& command, std::string_view options, Documents* documents) {
-  Arguments fields("$collStats", options);
-  Arguments of_storage("storageStats", fields.Document("storageStats"));
-  const int64_t scale = ReadScale(of_storage);
-  fields.Fail(of_storage.status());
-  fields.Ignore({"count", "latencyStats", "queryExecStats"});
-  TERRANE_CO_RETURN_IF_ERROR(fields.Finish());
-  CollectionSizes sizes;
-  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureCollection(command, &sizes));
-  for (const auto& [shard, size] : sizes.shards) {
-    Builder report = Object("ns", command.collection).Append("shard", shard).Append("host", command.shared.address);
-    report.Append("localTime", Value::Date(Clock::System()->Wall().count()));
-    if (fields.Any("storageStats")) report.Append("storageStats", StorageStats(size, sizes, scale));
-    if (fields.Any("count")) report.Append("count", Narrow(size.documents));
-    documents->push_back(report.Finish());
-  }
-  co_return absl::OkStatus();
-}
 
 Task ReportIndexes(Command& command, Documents* documents) {
   std::vector<v1::Index> indexes;
@@ -37,16 +20,17 @@ Task ReportIndexes(Command& command, Documents* documents) {
   if (status.ok()) status = co_await CallAdmin(command, request, &used);
   if (absl::IsUnimplemented(status)) status = absl::OkStatus();  // an older metadata service
   for (const v1::Index& index : indexes) {
-    if (index.state() == v1::Index::FAILED) continue;
+    const std::string spec = IsIdIndex(index) ? SpecOfIdIndex(index, *KnownOptions(command)) : SpecOf(index);
+    if (index.state() == v1::Index::FAILED || spec.empty()) continue;
     Builder report =
-        Object("name", index.name()).AppendDocument("key", index.key()).Append("host", command.shared.address);
+        Object("name", index.name()).AppendDocument("key", index.key()).Append("host", ReportedHost(command.shared));
     int64_t uses = 0;
     for (const v1::IndexUses& one : used.uses()) {
       if (one.index_id() == index.id() || (IsIdIndex(index) && one.index_id() == 0)) uses += one.uses();
     }
     if (used.since_ms() != 0)
       report.Append("accesses", Object("ops", uses).Append("since", Value::Date(used.since_ms())));
-    report.AppendDocument("spec", SpecOf(index));
+    report.AppendDocument("spec", spec);
     if (index.state() == v1::Index::BUILDING) report.Append("building", true);
     documents->push_back(report.Finish());
   }
@@ -79,20 +63,28 @@ Task ReportDistribution(Command& command, Documents* documents) {
 }  // namespace
 
 bool IsReportStage(std::string_view name) {
-  return name == "$collStats" || name == "$indexStats" || name == "$currentOp" || name == "$shardedDataDistribution";
+  return name == "$collStats" || name == "$indexStats" || name == "$currentOp" || name == "$shardedDataDistribution" ||
+         name == "$listSessions" || name == "$listLocalSessions" || name == "$planCacheStats";
 }
 
 Task Report(Command& command, const Field& stage, Documents* documents) {
   if (stage.value.type() != Type::kDocument)
     co_return Error(Code::kTypeMismatch, stage.name, " needs an object, such as {}");
-  if (stage.name == "$collStats") co_return co_await ReportSizes(command, stage.value.AsDocument(), documents);
+  if (command.arguments.Flag("apiStrict") && stage.name != "$collStats" && command.FollowsMongoDb())
+    co_return Error(Code::kApiStrictError, stage.name, " is not allowed with 'apiStrict: true' in API Version 1");
+  if (stage.name == "$planCacheStats") {  // each search chooses its plan anew
+    Arguments options(stage.name, stage.value.AsDocument());
+    options.Flag("allHosts");
+    co_return WithCode(options.Finish(), Code::kFailedToParse);
+  }
+  if (stage.name == "$collStats") co_return co_await ReportCollection(command, stage.value.AsDocument(), documents);
   if (stage.name == "$indexStats") co_return co_await ReportIndexes(command, documents);
   if (stage.name == "$shardedDataDistribution") {
     TERRANE_CO_RETURN_IF_ERROR(command.Require({access::action::kCollStats}));
     co_return co_await ReportDistribution(command, documents);
   }
-  *documents = RunningOperations(command);
-  co_return absl::OkStatus();
+  if (stage.name == "$currentOp") co_return co_await ReportOperations(command, stage.value.AsDocument(), documents);
+  co_return co_await ReportSessions(command, stage, documents);
 }
 
 }  // namespace terrane::mongo

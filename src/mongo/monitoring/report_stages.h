@@ -1,4 +1,4 @@
-// First stages of pipelines that report on the cluster: $collStats, $indexStats, $currentOp, $shardedDataDistribution.
+// First stages of pipelines that report on the cluster, such as $collStats and $currentOp.
 #pragma once
 
 #include <string_view>

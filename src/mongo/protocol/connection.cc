@@ -35,6 +35,7 @@ class Connection final : public frames::Loop::Watcher,
     std::lock_guard lock(shared_.peers_mutex);
     shared_.peers.insert(&peer_);
     one_too_many_ = std::cmp_greater(shared_.peers.size(), shared_.max_connections);
+    if (one_too_many_) shared_.counters.Add(Counter::kRejectedConnections);
   }
   ~Connection() override {
     std::lock_guard lock(shared_.peers_mutex);
@@ -46,12 +47,12 @@ class Connection final : public frames::Loop::Watcher,
   void OnReady(uint32_t events) override {
     if (resumes_at_round_end_) return;
     if (awaits_worker_) return WatchFor(EPOLLONESHOT);
-    if (command_ == nullptr) {
+    if (peer_.command == nullptr) {
       if (output_.empty() && !repeated_) Read();
       return Advance();
     }
     // Writes without an answer may wait in the socket of a client that has closed it.
-    if (!command_->request.wants_answer) return WatchFor(EPOLLONESHOT);
+    if (!peer_.command->request.wants_answer) return WatchFor(EPOLLONESHOT);
     (events & (EPOLLERR | EPOLLHUP | EPOLLRDHUP)) != 0 ? Leave() : WatchFor(EPOLLRDHUP);
   }
 
@@ -68,7 +69,7 @@ class Connection final : public frames::Loop::Watcher,
   }
 
   void CancelAll() override {
-    if (command_ != nullptr) command_->Cancel();
+    if (peer_.command != nullptr) peer_.command->Cancel();
   }
 
   // A running write continues, as it does in MongoDB.
@@ -77,7 +78,7 @@ class Connection final : public frames::Loop::Watcher,
     if (resumes_at_round_end_ && !output_.empty()) stream_->Write(output_);  // the server stops
     loop_.Forget(stream_->fd());
     stream_.reset();
-    if (command_ != nullptr && command_->only_reads) command_->Cancel();
+    if (peer_.command != nullptr && peer_.command->only_reads) peer_.command->Cancel();
   }
 
  private:
@@ -96,7 +97,7 @@ class Connection final : public frames::Loop::Watcher,
     if (got < 0) return Leave();
     handshake_writes_ = got == 0 && stream_->wants_write();
     input_.append(loop_.scratch(), static_cast<size_t>(got));
-    shared_.bytes_in.fetch_add(got, std::memory_order_relaxed);
+    shared_.counters.Add(Counter::kBytesIn, got);
     if (const absl::Status reserved = ReserveInput(input_.size()); !reserved.ok()) Refuse(reserved);
   }
 
@@ -121,7 +122,7 @@ class Connection final : public frames::Loop::Watcher,
       if (sent == 0) KeepOutput();
       if (sent <= 0) return false;
       sent_ += static_cast<size_t>(sent);
-      shared_.bytes_out.fetch_add(sent, std::memory_order_relaxed);
+      shared_.counters.Add(Counter::kBytesOut, sent);
     }
     std::string().swap(output_);
     output_memory_.Force(0);
@@ -229,6 +230,7 @@ class Connection final : public frames::Loop::Watcher,
         if (self->commands_ == number) self->CancelAll();
       });
     };
+    shared_.counters.Add(Counter::kRequests);
     const bool admitted = server_.BeginRequest();
     absl::Status status;
     if (one_too_many_) {
@@ -237,9 +239,9 @@ class Connection final : public frames::Loop::Watcher,
                                       access::Overloaded(StrCat("this proxy has ", shared_.max_connections,
                                                                 " connections of drivers (max-mongo-connections)")));
     } else if (admitted) {
-      command_ = &command;
+      peer_.command = &command;
       status = co_await shared_.run(command);
-      command_ = nullptr;
+      peer_.command = nullptr;
       status = command.End(std::move(status));
     } else {
       status = Error(Code::kShutdownInProgress, "this proxy is shutting down");
@@ -267,9 +269,8 @@ class Connection final : public frames::Loop::Watcher,
   bool handshake_writes_ = false;  // TLS must write before it can read
   bool resumes_at_round_end_ = false;
   bool awaits_worker_ = false;
-  Command* command_ = nullptr;  // the running one
-  uint64_t commands_ = 0;       // that have begun
-  bool one_too_many_ = false;   // its first command gets an error, and then it is closed
+  uint64_t commands_ = 0;      // that have begun
+  bool one_too_many_ = false;  // its first command gets an error, and then it is closed
 
   std::string input_;                // does not change while a command runs, which refers to it
   size_t used_ = 0;                  // bytes of input_ whose commands have begun

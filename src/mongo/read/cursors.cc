@@ -22,7 +22,8 @@ absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTi
   // JavaScript turns smaller numbers into doubles.
   while (id == 0 || entries_.contains(id)) id = random_.Between(int64_t{1} << 54, INT64_MAX);
   if (cursor->in_transaction) of_transactions_.emplace(cursor->session, id);
-  entries_[id] = {std::move(cursor), now};
+  entries_[id] = {std::move(cursor), now, {.opened = now}};
+  ++opened_;
   return id;
 }
 
@@ -93,9 +94,13 @@ void Cursors::KillOfTransaction(std::string_view session) {
 }
 
 void Cursors::Expire(MonotonicTime now) {
-  RemoveIf([now](const Entry& entry) {
-    const std::chrono::seconds limit = entry.cursor->never_expires ? kLongestIdleTime : kIdleTime;
-    return entry.idle_since && now - *entry.idle_since > (entry.cursor->in_transaction ? kTransactionLifetime : limit);
+  RemoveIf([this, now](const Entry& entry) {
+    std::chrono::milliseconds limit = idle_time;
+    if (entry.cursor->never_expires) limit = std::max<std::chrono::milliseconds>(limit, kLongestIdleTime);
+    if (entry.cursor->in_transaction) limit = kTransactionLifetime;
+    const bool expires = entry.idle_since && now - *entry.idle_since > limit;
+    if (expires) ++expired_;
+    return expires;
   });
 }
 
@@ -107,9 +112,54 @@ bool Cursors::AnyUsedSince(MonotonicTime time) {
   });
 }
 
-int64_t Cursors::size() {
+void Cursors::NoteOrigin(int64_t id, std::string command, bool awaits) {
   std::lock_guard lock(mutex_);
-  return static_cast<int64_t>(entries_.size());
+  const auto found = entries_.find(id);
+  if (found == entries_.end()) return;
+  found->second.history.command = std::move(command);
+  found->second.history.awaits = awaits;
+}
+
+void Cursors::NoteBatch(int64_t id, int64_t documents) {
+  std::lock_guard lock(mutex_);
+  const auto found = entries_.find(id);
+  if (found == entries_.end()) return;
+  ++found->second.history.batches;
+  found->second.history.documents += documents;
+}
+
+std::optional<Cursors::Facts> Cursors::FactsOf(int64_t id) {
+  std::lock_guard lock(mutex_);
+  const auto found = entries_.find(id);
+  if (found == entries_.end()) return std::nullopt;
+  const Cursor& cursor = *found->second.cursor;
+  return Facts{.collection = cursor.collection,
+               .session = cursor.session,
+               .user = cursor.user,
+               .never_expires = cursor.never_expires,
+               .is_change_stream = cursor.changes != nullptr,
+               .tails = cursor.tail != nullptr,
+               .idle_since = found->second.idle_since,
+               .history = found->second.history};
+}
+
+std::vector<int64_t> Cursors::IdleIds() {
+  std::lock_guard lock(mutex_);
+  std::vector<int64_t> ids;
+  for (const auto& [id, entry] : entries_) {
+    if (entry.idle_since) ids.push_back(id);
+  }
+  return ids;
+}
+
+Cursors::Counts Cursors::Count() {
+  std::lock_guard lock(mutex_);
+  Counts counts{.opened = opened_, .expired = expired_, .open = std::ssize(entries_)};
+  for (const auto& [id, entry] : entries_) {
+    if (!entry.idle_since) ++counts.borrowed;
+    if (entry.cursor->never_expires) ++counts.never_expiring;
+  }
+  return counts;
 }
 
 }  // namespace terrane::mongo

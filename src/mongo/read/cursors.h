@@ -1,6 +1,7 @@
 // The open cursors of a proxy. They belong to no connection, because a driver may continue on any.
 #pragma once
 
+#include <atomic>
 #include <functional>
 #include <map>
 #include <memory>
@@ -57,7 +58,6 @@ struct Cursor {
 class Cursors {
  public:
   static constexpr size_t kMost = 100'000;
-  static constexpr std::chrono::minutes kIdleTime{10};
   static constexpr std::chrono::hours kLongestIdleTime{24};  // with noCursorTimeout
 
   // Returns the id of the new cursor, which is random and positive.
@@ -74,20 +74,56 @@ class Cursors {
   // Ends the cursors that transactions of this session have opened.
   void KillOfTransaction(std::string_view session);
   void Expire(MonotonicTime now);
-  int64_t size();
   // Whether a cursor was read since this time. Change streams and tailable cursors do not count, because they never end.
   bool AnyUsedSince(MonotonicTime time);
+
+  // For currentOp and serverStatus.
+  struct History {
+    MonotonicTime opened{};
+    std::string command;  // BSON of the one that has opened it
+    bool awaits = false;
+    int64_t batches = 0;
+    int64_t documents = 0;
+  };
+  struct Facts {
+    std::string collection;
+    std::string session;
+    std::string user;
+    bool never_expires = false;
+    bool is_change_stream = false;
+    bool tails = false;
+    std::optional<MonotonicTime> idle_since;
+    History history;
+  };
+  struct Counts {
+    int64_t opened = 0;
+    int64_t expired = 0;
+    int64_t open = 0;
+    int64_t borrowed = 0;
+    int64_t never_expiring = 0;
+  };
+  void NoteOrigin(int64_t id, std::string command, bool awaits);
+  void NoteBatch(int64_t id, int64_t documents);
+  std::optional<Facts> FactsOf(int64_t id);
+  std::vector<int64_t> IdleIds();
+  Counts Count();
+
+  // After which a cursor expires.
+  std::atomic<std::chrono::milliseconds> idle_time{std::chrono::minutes(10)};
 
  private:
   struct Entry {
     std::shared_ptr<Cursor> cursor;
     std::optional<MonotonicTime> idle_since;  // nullopt: it is borrowed
+    History history;
   };
   void RemoveIf(const std::function<bool(const Entry&)>& condition);
 
   std::mutex mutex_;  // no cursor is destroyed under it, because that resumes its statement
   Random random_{Random::SystemSeed()};
   std::map<int64_t, Entry> entries_;
+  int64_t opened_ = 0;
+  int64_t expired_ = 0;
   std::set<std::pair<std::string, int64_t>> of_transactions_;  // session and id of the entries with in_transaction
 };
 

@@ -32,13 +32,22 @@ class WriteTally {
   void KeepOutcomes(size_t statements) { outcomes_.resize(statements); }
   const std::vector<Outcome>& outcomes() const { return outcomes_; }
 
-  void CountInserts(int64_t documents) { documents_ += documents; }
-  void CountDelete(size_t index, int64_t deleted) { CountUpdate(index, deleted, 0, ""); }
+  void CountInserts(int64_t documents) {
+    documents_ += documents;
+    inserted_ += documents;
+  }
+  void CountDelete(size_t index, int64_t deleted) {
+    CountUpdate(index, deleted, 0, "");
+    deleted_ += deleted;
+  }
   // `upserted_id`: {_id: ..}, or empty.
   void CountUpdate(size_t index, int64_t matched, int64_t modified, std::string_view upserted_id);
   // `inserted`: the document of an insert.
   void Fail(size_t index, const absl::Status& error, std::string_view inserted = {});
 
+  int64_t inserted() const { return inserted_ + upserted_.size(); }
+  int64_t modified() const { return modified_; }
+  int64_t deleted() const { return deleted_; }
   void AppendTo(bool of_update, Builder* reply) const;
 
  private:
@@ -46,6 +55,8 @@ class WriteTally {
   const bool ordered_;
   int64_t documents_ = 0;
   int64_t modified_ = 0;
+  int64_t inserted_ = 0;
+  int64_t deleted_ = 0;
   std::vector<Outcome> outcomes_;
   ArrayBuilder upserted_;
   ArrayBuilder errors_;

@@ -75,7 +75,9 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
     static const absl::Status replaced = Aborted("its session has begun another one");
     before->Fail(replaced);
     before->PassOnClaims(&options);
+    counts_.AddOutcome(*before);
   }
+  ++counts_.begun;
   std::shared_ptr<Transaction> transaction = Unlisted(std::move(options));
   entry = {transaction, environment_.calls->clock->Now()};
   entries_.splice(entries_.end(), entries_, found->second);
@@ -145,6 +147,7 @@ void Transactions::EndSessions(std::optional<std::string_view> session) {
 void Transactions::ForgetIdlest(std::string_view why) {
   Transaction& transaction = *entries_.front().transaction;
   transaction.Fail(Aborted(why));
+  counts_.AddOutcome(transaction);
   by_session_.erase(transaction.id().session());
   entries_.pop_front();
 }
@@ -164,6 +167,22 @@ bool Transactions::AnyUsedSince(MonotonicTime time) {
     if (entry->transaction->IsOpen()) return true;
   }
   return false;
+}
+
+bool Transactions::Counts::AddOutcome(const Transaction& transaction) {
+  const Transaction::State state = transaction.state();
+  if (state == Transaction::State::kOpen || state == Transaction::State::kCommitting) return false;
+  ++(state == Transaction::State::kCommitted ? committed : aborted);
+  return true;
+}
+
+Transactions::Counts Transactions::Count() {
+  std::lock_guard lock(mutex_);
+  Counts counts = counts_;
+  for (const Entry& entry : entries_) {
+    if (!counts.AddOutcome(*entry.transaction)) counts.open.push_back(entry.transaction->id().session());
+  }
+  return counts;
 }
 
 void Transactions::SweepLater() {

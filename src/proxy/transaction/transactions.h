@@ -49,6 +49,18 @@ class Transactions {
   // Whether an open transaction has had a statement since this time.
   bool AnyUsedSince(MonotonicTime time);
 
+  // Of the transactions of sessions. One that is forgotten while its commit is in doubt counts only as begun.
+  struct Counts {
+    // False: it has not ended.
+    bool AddOutcome(const Transaction& transaction);
+
+    int64_t begun = 0;
+    int64_t committed = 0;
+    int64_t aborted = 0;
+    std::vector<std::string> open;  // their sessions
+  };
+  Counts Count();
+
  private:
   struct Entry {
     std::shared_ptr<Transaction> transaction;
@@ -68,6 +80,7 @@ class Transactions {
   std::mutex mutex_;
   Entries entries_;  // the one that was idle longest comes first
   absl::flat_hash_map<std::string, Entries::iterator> by_session_;
+  Counts counts_;  // without the outcomes of entries_
   bool sweeps_ = false;
   std::map<std::pair<CollectionId, size_t>, std::weak_ptr<Turns>> turns_;
   size_t most_turns_ = 0;  // before the unused ones are removed

@@ -16,6 +16,7 @@
 #include "common/directories.h"
 #include "common/end_refused.h"
 #include "common/executor.h"
+#include "common/expiry_schedule.h"
 #include "common/hybrid_clock.h"
 #include "common/known_endpoints.h"
 #include "common/logging.h"
@@ -570,7 +571,9 @@ class ShardServerImpl final : public ShardServer {
     brake_loop_ = std::make_unique<Periodic>(WriteBrake::kInterval, [this] {
       host_->core().brake->Update(host_->store().Statistics(), Clock::System()->Now());
     });
-    retention_loop_ = std::make_unique<Periodic>(kRetentionInterval, [this] {
+    retention_loop_ = std::make_unique<Periodic>(ExpirySchedule::kShortestPause, [this] {
+      ExpireDocuments();
+      if (Clock::System()->Now() < trimmed_at_ + kRetentionInterval) return;
       for (bool has_more = true; has_more && !Ending();) {
         retention_->TrimOplog();
         has_more = ExpireRetries();
@@ -578,6 +581,7 @@ class ShardServerImpl final : public ShardServer {
         files_->Tidy();
         host_->applier().kept_views().Expire();
       }
+      trimmed_at_ = Clock::System()->Now();
     });
     recheck_ = std::make_unique<DamageRecheck>(host_->core().store, [this] { return host_->proposer().log(); });
     metrics_.emplace([this](metrics::Page* page) {
@@ -598,7 +602,10 @@ class ShardServerImpl final : public ShardServer {
     return retention_->HasMoreToExpire();
   }
   void ExpireDocuments() {
+    const ExpirySchedule& schedule = ExpirySchedule::OfProcess();
+    if (!schedule.enabled || Clock::System()->Now() < expired_at_ + schedule.pause.load()) return;
     if (const std::optional<WallTime> now = attendance_->TrustedWall()) expiry_->Run(*now, [this] { return Ending(); });
+    expired_at_ = Clock::System()->Now();
   }
   bool Ending() {
     std::lock_guard lock(damage_mutex_);
@@ -662,6 +669,8 @@ class ShardServerImpl final : public ShardServer {
   std::atomic<HistoryKeeper*> running_history_keeper_{nullptr};
   std::unique_ptr<Retention> retention_;
   std::unique_ptr<Expiry> expiry_;
+  MonotonicTime trimmed_at_{0};  // only retention_loop_ uses these two
+  MonotonicTime expired_at_{0};
   std::unique_ptr<Periodic> retention_loop_;
   std::unique_ptr<Periodic> compaction_loop_;
   std::unique_ptr<Periodic> brake_loop_;
