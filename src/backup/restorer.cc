@@ -14,6 +14,7 @@
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/plural.h"
+#include "common/request_settings.h"
 #include "common/units.h"
 #include "document/collection_kind.h"
 #include "terrane/v1/placement.pb.h"
@@ -103,6 +104,7 @@ class Restorer {
       TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCompatibilitySetting, "", settings_.call));
     if (!settings_.without_users && !catalog().users().empty()) TERRANE_RETURN_IF_ERROR(KeepLoginsByCertificate());
     for (const auto& [name, value] : catalog().settings()) {
+      if (name == kWriteLocksSetting) continue;
       // These describe the machines of the other cluster.
       if (name != kRestoreSetting && name != kSettingOfCopies && name != kCertificatesSetting &&
           !name.starts_with("nodes."))

@@ -41,6 +41,9 @@ enum class ErrorKind : uint8_t {
   kMissingMeta = 27,
   kUnknownTimeZone = 28,
   kIndexEntryTooLarge = 29,  // or a document has too many
+  kJavaScript = 30,
+  kJavaScriptFilter = 31,
+  kSearchStage = 32,
 };
 
 // OK stays OK, and kNone changes nothing.

@@ -16,7 +16,14 @@ v1::ReplicaSetView ReplicaSetElection::Heartbeat(const v1::ReplicaSetHeartbeatRe
   }
   heard_[request.address()] = now;
   if (request.leaves()) heard_.erase(request.address());
-  if (!request.leaves() && !heard_.contains(primary_)) {
+  std::erase_if(declining_,
+                [&](const std::string& host) { return host == request.address() || !heard_.contains(host); });
+  if (request.declines()) declining_.insert(request.address());
+  const bool is_vacant = !heard_.contains(primary_);
+  // A set without a primary would take no writes, so one that declines is better than none.
+  const bool takes_over =
+      request.declines() ? is_vacant && declining_.size() == heard_.size() : is_vacant || declining_.contains(primary_);
+  if (!request.leaves() && takes_over) {
     primary_ = request.address();
     // Drivers remember the greatest number, also when the whole cluster restarts.
     election_ = std::max(election_ + 1, static_cast<uint64_t>(wall.count()));

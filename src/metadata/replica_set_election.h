@@ -3,6 +3,7 @@
 #pragma once
 
 #include <map>
+#include <set>
 #include <string>
 
 #include "common/clock.h"
@@ -18,6 +19,7 @@ class ReplicaSetElection {
 
  private:
   std::map<std::string, MonotonicTime> heard_;
+  std::set<std::string> declining_;  // among those
   std::string primary_;
   uint64_t election_ = 0;
 };

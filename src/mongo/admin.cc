@@ -9,22 +9,43 @@ namespace terrane::mongo {
 
 using google::protobuf::Message;
 
-Task CallAdmin(Command& command, Message& request, Message* response) {
+namespace {
+
+Task CallAdminWithin(const frames::Call& within, Command& command, Message& request, Message* response) {
   rpc::FillRequestId(&request);
   access::Guard& guard = *command.shared.proxy.guard;
   const access::Rule& rule = access::RuleFor(request.GetDescriptor());
   const access::Actor actor{command.user(), command.peer.origin.address, command.call().id()};
-  // Dispatch has checked the right to the command, and that covers the steps on its way.
   const bool changes = rule.kind == access::Rule::Kind::kCommand;
-  if (changes) TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
   const std::function<absl::Status()> call = [&] {
     if (changes) guard.audit().Began(actor, rule.name, request);
-    absl::Status status = command.shared.proxy.admin->Run(command.call(), actor.client, request, response);
+    absl::Status status = command.shared.proxy.admin->Run(within, actor.client, request, response);
     if (changes) guard.audit().Ended(actor, rule.name, status);
     return status;
   };
   if (proxy::AdminCalls::IsLocal(request)) co_return call();
   co_return co_await command.OnWorker(call);
+}
+
+}  // namespace
+
+Task CallAdmin(Command& command, Message& request, Message* response) {
+  // Dispatch has checked the right to the command, and that covers the steps on its way.
+  if (access::RuleFor(request.GetDescriptor()).kind == access::Rule::Kind::kCommand)
+    TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
+  co_return co_await CallAdminWithin(command.call(), command, request, response);
+}
+
+Task CallAdminAsProxy(Command& command, Message& request, Message* response) {
+  const frames::Call of_proxy(Clock::System()->Now() + command.shared.proxy.default_deadline);
+  co_return co_await CallAdminWithin(of_proxy, command, request, response);
+}
+
+Task ListFindings(Command& command, const Message& request, std::vector<std::string>* findings) {
+  const std::function<absl::Status()> list = [&] {
+    return command.shared.proxy.admin->ListFindings(command.call(), request, findings);
+  };
+  co_return co_await command.OnWorker(list);
 }
 
 Task RefreshRoutes(Command& command) {
@@ -53,6 +74,7 @@ Task CreateUnsharded(Command& command) {
   v1::CreateCollectionResponse response;
   request.set_name(command.collection);
   const absl::Status status = co_await CallAdmin(command, request, &response);
+  NoteCreation(command, status.ok());
   co_return absl::IsInvalidArgument(status) ? WithCode(status, Code::kInvalidNamespace) : status;
 }
 

@@ -12,6 +12,11 @@ namespace terrane::mongo {
 // Calls the method of the admin API that takes this type of request. The call gets a request id, if it can have
 // one, and is repeated when the leader changes.
 Task CallAdmin(Command& command, google::protobuf::Message& request, google::protobuf::Message* response);
+// The same for a step that the command's own right covers. It also runs after the command was cancelled or ran out of
+// time, so it can clean up.
+Task CallAdminAsProxy(Command& command, google::protobuf::Message& request, google::protobuf::Message* response);
+// Cluster.Verify or Cluster.Check.
+Task ListFindings(Command& command, const google::protobuf::Message& request, std::vector<std::string>* findings);
 
 // Makes the routes of this proxy as new as those of the metadata service.
 Task RefreshRoutes(Command& command);

@@ -1,7 +1,5 @@
 #include "mongo/command_table.h"
 
-#include <algorithm>
-
 #include "mongo/commands.h"
 #include "mongo/read/file_md5_command.h"
 
@@ -27,9 +25,9 @@ constexpr KnownCommand kKnownCommands[] = {
     {"delete", Delete, WritesData(action::kRemove), kStable | kRetryable | kSequences | kStatement, Kind::kDelete},
     {"getMore", GetMore, ReadsData(Right::Scope::kCursor), kStable | kReads | kStatement, Kind::kGetMore},
     {"findAndModify", FindAndModify, WritesData(action::kUpdate | action::kRemove), kStable | kRetryable | kStatement},
-    {"bulkWrite", BulkWrite, WritesData(0), kStable | kRetryable | kSequences | kStatement},
-    {"commitTransaction", CommitTransaction, kUser, kStable},
-    {"abortTransaction", AbortTransaction, kUser, kStable},
+    {"bulkWrite", BulkWrite, WritesData(0), kStable | kRetryable | kSequences | kStatement | kOfAdmin},
+    {"commitTransaction", CommitTransaction, kUser, kStable | kOfAdmin},
+    {"abortTransaction", AbortTransaction, kUser, kStable | kOfAdmin},
     {"aggregate", Aggregate, ReadsData(Right::Scope::kPipeline), kStable | kReads | kStatement | kSnapshot},
     {"count", Count, ReadsData(), kStable | kReads},
     {"distinct", Distinct, ReadsData(), kReads | kStatement | kSnapshot},
@@ -55,6 +53,20 @@ constexpr KnownCommand kKnownCommands[] = {
     {"validate", Validate, OnCollection(action::kValidate), kReads},
     {"dataSize", DataSize, OnNamed(action::kFind), kReads},
     {"filemd5", FileMd5, kUser, kReads},  // it checks the right to read the chunks
+    {"dbHash", DbHash, OnDatabase(action::kDbHash), kReads | kSnapshot},
+    {"validateDBMetadata", ValidateDbMetadata, kUser, kReads},  // its fields say what it needs
+    {"convertToCapped", ConvertToCapped, OnCollection(action::kConvertToCapped)},
+    {"cloneCollectionAsCapped", CloneCollectionAsCapped, OnCollection(action::kFind)},
+    {"reIndex", ReIndex, OnCollection(action::kReIndex)},
+    {"planCacheClear", UseEmptyPlanCache, OnCollection(action::kPlanCacheWrite)},
+    {"planCacheClearFilters", UseEmptyPlanCache, OnCollection(action::kPlanCacheIndexFilter)},
+    {"planCacheListFilters", UseEmptyPlanCache, OnCollection(action::kPlanCacheIndexFilter)},
+    {"isdbgrid", AtOnce<IsDbGrid>, kEveryone},
+    {"shardingState", AtOnce<ShardingState>, OnCluster(action::kShardingState)},
+    {"flushRouterConfig", FlushRouterConfig, OnCluster(action::kFlushRouterConfig)},
+    {"getShardMap", GetShardMap, OnCluster(action::kGetShardMap)},
+    {"getShardVersion", GetShardVersion, OnNamed(action::kGetShardVersion)},
+    {"checkMetadataConsistency", CheckMetadataConsistency, kUser, kReads},  // it checks the right for its scope
     {"enableSharding", EnableSharding, OnNamed(action::kEnableSharding)},
     {"shardCollection", ShardCollection, OnNamed(action::kEnableSharding)},
     {"reshardCollection", ReshardCollection, OnNamed(action::kReshardCollection)},
@@ -85,20 +97,33 @@ constexpr KnownCommand kKnownCommands[] = {
     {"balancerStart", SwitchBalancer, OnCluster(action::kSetSetting)},
     {"balancerStop", SwitchBalancer, OnCluster(action::kSetSetting)},
     {"startSession", AtOnce<StartSession>, kUser},
-    {"refreshSessions", Acknowledge, kUser, kStable},  // a session that has expired begins again with its next command
+    {"refreshSessions", AtOnce<RefreshSessions>, kUser, kStable},
     {"endSessions", AtOnce<EndSessions>, kEveryone, kStable},
-    {"killSessions", AtOnce<KillSessions>, kUser},
-    {"killAllSessions", AtOnce<KillAllSessions>, OnCluster(action::kKillAnySession)},
+    {"killSessions", KillSessions, kUser},
+    {"killAllSessions", KillSessions, OnCluster(action::kKillAnySession)},
+    {"killAllSessionsByPattern", KillSessions, OnCluster(action::kKillAnySession)},
     {"connectionStatus", AtOnce<ConnectionStatus>, kEveryone},
     {"usersInfo", UsersInfo, kUser},
+    {"getnonce", AtOnce<GetNonce>, kEveryone},
     {"whatsmyuri", AtOnce<WhatsMyUri>, kEveryone},
     {"buildInfo", AtOnce<BuildInfo>, kEveryone},
     {"hostInfo", AtOnce<HostInfo>, OnCluster(action::kHostInfo)},
     {"serverStatus", AtOnce<ServerStatus>, OnCluster(action::kServerStatus)},
+    {"replSetGetConfig", AtOnce<ReplSetGetConfig>, OnCluster(action::kReplSetGetConfig)},
+    {"replSetReconfig", AtOnce<ReplSetReconfig>, OnCluster(action::kConfigureReplicas), kOfAdmin},
+    {"replSetStepDown", ReplSetStepDown, OnCluster(action::kStepDown), kOfAdmin},
+    {"replSetFreeze", AtOnce<ReplSetFreeze>, OnCluster(action::kStepDown), kOfAdmin},
     {"replSetGetStatus", AtOnce<ReplSetGetStatus>, OnCluster(action::kReplSetGetStatus)},
     {"getParameter", AtOnce<GetParameter>, kUser},
-    {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser},
+    {"terraneCheck", TerraneCheck, kUser},
+    {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser, kOfAdmin},
+    {"setDefaultRWConcern", SetDefaultRwConcern, OnCluster(action::kSetDefaultRwConcern), kOfAdmin},
+    {"setFeatureCompatibilityVersion", SetFeatureCompatibilityVersion, OnCluster(action::kFinishUpgrade), kOfAdmin},
+    {"fsync", Fsync, OnCluster(action::kFsync), kOfAdmin},
+    {"fsyncUnlock", FsyncUnlock, OnCluster(action::kUnlock), kOfAdmin},
     {"getLog", AtOnce<GetLog>, kUser},
+    {"replSetInitiate", ReplSetInitiate, OnCluster(action::kConfigureReplicas), kOfAdmin},
+    {"shutdown", AtOnce<Shutdown>, OnCluster(action::kShutdown), kOfAdmin},
     {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, OnCluster(action::kGetCmdLineOpts)},
     {"listCommands", AtOnce<ListCommands>, kUser},
     {"saslStart", AtOnce<SaslStart>, kLogsIn, kStable},
@@ -111,6 +136,8 @@ constexpr KnownCommand kKnownCommands[] = {
     {"grantRolesToUser", GrantRolesToUser, kUser},
     {"revokeRolesFromUser", RevokeRolesFromUser, kUser},
     {"dropUser", DropUser, kUser},
+    {"dropAllUsersFromDatabase", DropAllUsers, OnDatabase(action::kDropUser)},
+    {"invalidateUserCache", InvalidateUserCache, OnCluster(action::kInvalidateUserCache)},
     {"createRole", CreateRole, kUser},
     {"updateRole", UpdateRole, kUser},
     {"dropRole", DropRole, kUser},
@@ -122,25 +149,18 @@ constexpr KnownCommand kKnownCommands[] = {
     {"rolesInfo", RolesInfo, kUser},
     {"_mergeAuthzCollections", MergeUsersAndRoles, OnCluster(action::kCreateUser)},
     {"profile", AtOnce<Profile>, OnDatabase(action::kEnableProfiler | action::kInprog)},
-    {"currentOp", AtOnce<CurrentOp>, kUser},
+    {"currentOp", CurrentOp, kUser},
     {"killOp", KillOp, kUser},
+    {"top", Top, OnCluster(action::kTop), kOfAdmin},
+    {"connPoolStats", ConnPoolStats, OnCluster(action::kConnPoolStats)},
+    {"getDiagnosticData", AtOnce<GetDiagnosticData>, OnCluster(action::kServerStatus), kOfAdmin},
+    {"setParameter", AtOnce<SetParameter>, OnCluster(action::kSetParameter), kOfAdmin},
+    {"logRotate", LogRotate, OnCluster(action::kLogRotate), kOfAdmin},
 };
 
 constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {
     {"ismaster", "isMaster"},   {"buildinfo", "buildInfo"},         {"dbstats", "dbStats"},
     {"collstats", "collStats"}, {"findandmodify", "findAndModify"}, {"deleteIndexes", "dropIndexes"}};
-
-// MongoDB has these.
-constexpr std::string_view kMissingCommands[] = {"commitReshardCollection",
-                                                 "configureQueryAnalyzer",
-                                                 "convertToCapped",
-                                                 "createSearchIndexes",
-                                                 "dbHash",
-                                                 "fsync",
-                                                 "mapReduce",
-                                                 "setAllowMigrations",
-                                                 "setParameter",
-                                                 "top"};
 
 }  // namespace
 
@@ -154,17 +174,23 @@ const KnownCommand* LookUp(std::string_view name) {
   return nullptr;
 }
 
-absl::Status Unknown(std::string_view name) {
-  if (std::find(std::begin(kMissingCommands), std::end(kMissingCommands), name) != std::end(kMissingCommands)) {
-    return Error(Code::kCommandNotSupported, "command ", name, " is not supported");
-  }
-  return Error(Code::kCommandNotFound, "no such command: '", name, "'");
-}
-
 std::vector<std::string_view> CommandNames() {
   std::vector<std::string_view> names;
   for (const KnownCommand& known : kKnownCommands) names.push_back(known.name);
   return names;
+}
+
+absl::Status ListCommands(Command& command) {
+  Builder commands;
+  for (const KnownCommand& known : kKnownCommands) {
+    ArrayBuilder versions;
+    if ((known.traits & kStable) != 0) versions.Add("1");
+    Builder entry = Object("help", "").Append("requiresAuth", known.right.scope != Right::Scope::kFree);
+    entry.Append("secondaryOk", true).Append("adminOnly", (known.traits & kOfAdmin) != 0);
+    commands.Append(known.name, entry.Append("apiVersions", versions).Append("deprecatedApiVersions", ArrayBuilder()));
+  }
+  command.reply.Append("commands", commands);
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -15,6 +15,7 @@ inline constexpr unsigned kRetryable = 4;   // may have a txnNumber
 inline constexpr unsigned kSequences = 8;   // may have documents beside it
 inline constexpr unsigned kStatement = 16;  // may be a statement of a transaction
 inline constexpr unsigned kSnapshot = 32;   // may read at a snapshot outside of a transaction
+inline constexpr unsigned kOfAdmin = 64;    // runs only on the database admin
 
 struct KnownCommand {
   std::string_view name;
@@ -26,8 +27,6 @@ struct KnownCommand {
 
 // Null: the gateway has no such command.
 const KnownCommand* LookUp(std::string_view name);
-// The error for that.
-absl::Status Unknown(std::string_view name);
 
 // The names of all commands that work.
 std::vector<std::string_view> CommandNames();

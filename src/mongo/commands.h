@@ -88,10 +88,13 @@ Task SplitVector(Command& command);
 
 // session/session_commands.cc
 absl::Status WhatsMyUri(Command& command);
+absl::Status GetNonce(Command& command);
 absl::Status StartSession(Command& command);
 absl::Status EndSessions(Command& command);
-absl::Status KillSessions(Command& command);
-absl::Status KillAllSessions(Command& command);
+absl::Status RefreshSessions(Command& command);
+// Also killAllSessions and killAllSessionsByPattern.
+Task KillSessions(Command& command);
+Task ReportSessions(Command& command, const Field& stage, Documents* documents);
 
 // users/login_commands.cc
 absl::Status SaslStart(Command& command);
@@ -106,9 +109,13 @@ Task UpdateUser(Command& command);
 Task GrantRolesToUser(Command& command);
 Task RevokeRolesFromUser(Command& command);
 Task DropUser(Command& command);
-Task UsersInfo(Command& command);
+Task DropAllUsers(Command& command);
+Task InvalidateUserCache(Command& command);
 // The field `roles`. Mistakes go to the arguments.
 access::Roles ReadRoles(Command& command);
+
+// users/user_lookup.cc
+Task UsersInfo(Command& command);
 
 // users/role_commands.cc
 Task CreateRole(Command& command);
@@ -126,10 +133,26 @@ Task MergeUsersAndRoles(Command& command);
 absl::Status Profile(Command& command);
 
 // monitoring/operation_commands.cc
-absl::Status CurrentOp(Command& command);
+Task CurrentOp(Command& command);
 Task KillOp(Command& command);
-// The requests that run at this proxy, as far as the command's user may see them.
-Documents RunningOperations(const Command& command);
+Task ReportOperations(Command& command, std::string_view options, Documents* documents);
+
+// monitoring/status_commands.cc
+absl::Status ServerStatus(Command& command);
+absl::Status GetDiagnosticData(Command& command);
+Task ConnPoolStats(Command& command);
+
+// monitoring/top_command.cc, monitoring/collection_stats.cc
+Task Top(Command& command);
+Task ReportCollection(Command& command, std::string_view options, Documents* documents);
+
+// monitoring/parameters.cc
+absl::Status GetParameter(Command& command);
+absl::Status SetParameter(Command& command);
+
+// monitoring/log_commands.cc
+absl::Status GetLog(Command& command);
+Task LogRotate(Command& command);
 
 // session/transaction_commands.cc
 // Runs a command with `autocommit: false` when it is its turn in its transaction.
@@ -140,12 +163,9 @@ Task AbortTransaction(Command& command);
 // monitoring/server_commands.cc
 absl::Status BuildInfo(Command& command);
 absl::Status HostInfo(Command& command);
-absl::Status ServerStatus(Command& command);
-absl::Status GetParameter(Command& command);
-absl::Status GetDefaultRwConcern(Command& command);
-absl::Status GetLog(Command& command);
 absl::Status GetCmdLineOpts(Command& command);
-absl::Status ListCommands(Command& command);
+Task ReplSetInitiate(Command& command);
+absl::Status Shutdown(Command& command);
 
 // catalog/option_commands.cc
 Task Create(Command& command);
@@ -157,6 +177,41 @@ Task DataSize(Command& command);
 
 // server/hello_command.cc
 Task Hello(Command& command);
+
+// server/replica_set_commands.cc
 absl::Status ReplSetGetStatus(Command& command);
+absl::Status ReplSetGetConfig(Command& command);
+absl::Status ReplSetReconfig(Command& command);
+Task ReplSetStepDown(Command& command);
+absl::Status ReplSetFreeze(Command& command);
+
+// server/default_concerns.cc, server/write_lock.cc
+absl::Status GetDefaultRwConcern(Command& command);
+Task SetDefaultRwConcern(Command& command);
+Task Fsync(Command& command);
+Task FsyncUnlock(Command& command);
+
+// sharding/router_commands.cc
+absl::Status IsDbGrid(Command& command);
+absl::Status ShardingState(Command& command);
+Task FlushRouterConfig(Command& command);
+Task GetShardMap(Command& command);
+Task GetShardVersion(Command& command);
+Task CheckMetadataConsistency(Command& command);
+
+// upkeep/
+Task CloneCollectionAsCapped(Command& command);
+Task ConvertToCapped(Command& command);
+Task DbHash(Command& command);
+Task ReIndex(Command& command);
+Task UseEmptyPlanCache(Command& command);
+Task SetFeatureCompatibilityVersion(Command& command);
+Task ValidateDbMetadata(Command& command);
+
+// command_table.cc
+absl::Status ListCommands(Command& command);
+
+// rehearsal/check_command.cc
+Task TerraneCheck(Command& command);
 
 }  // namespace terrane::mongo

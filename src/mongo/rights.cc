@@ -28,10 +28,12 @@ Need NeedOfPipeline(const Command& command) {
   const std::string_view stages = FieldsOrNothing(FindDirect(command.request.command, "pipeline"));
   const bool explains = FindDirect(command.request.command, "explain").has_value();
   const std::string_view first = explains ? "" : FirstField(FieldsOrNothing(FirstField(stages).value)).name;
+  if (first == "$listSessions") return {0};  // it checks whose sessions the user may see
   return NeedOnCollection(command, TextOrNothing(command.value),
-                          first == "$collStats"    ? access::action::kCollStats
-                          : first == "$indexStats" ? access::action::kIndexStats
-                                                   : access::action::kFind);
+                          first == "$collStats"        ? access::action::kCollStats
+                          : first == "$planCacheStats" ? access::action::kPlanCacheRead
+                          : first == "$indexStats"     ? access::action::kIndexStats
+                                                       : access::action::kFind);
 }
 
 }  // namespace

@@ -171,6 +171,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
   if (!event.snapshot()) *next = *this;
   next->revision_ = Revision(event.revision());
   next->feature_level_ = std::max(feature_level_, event.feature_level());
+  if (event.has_request_settings()) next->request_settings_ = event.request_settings();
   if (!event.compatibility().empty()) next->compatibility_ = CompatibilityFrom(event.compatibility());
 
   std::map<CollectionId, std::vector<ChunkRoute>> updates;

@@ -51,6 +51,7 @@ class ChunkMap {
   // Of the cluster. 0: it is below kOptionsLevel, or not known yet.
   uint32_t feature_level() const { return feature_level_; }
   Compatibility compatibility() const { return compatibility_; }
+  const v1::RequestSettings& request_settings() const { return request_settings_; }
 
   // Null if there is no such collection. Valid as long as the map.
   const CollectionRoutes* FindCollection(std::string_view name) const;
@@ -99,6 +100,7 @@ class ChunkMap {
   Revision revision_;
   uint32_t feature_level_ = 0;
   Compatibility compatibility_ = Compatibility::kVersion01;
+  v1::RequestSettings request_settings_;
   SharedTable<CollectionId, CollectionRoutes> collections_;
   size_t collection_count_ = 0;
   std::set<CollectionId> replacing_;  // those whose `replaces` is set

@@ -422,7 +422,7 @@ TEST(FilterTest, Mod) {
 }
 
 TEST(FilterTest, RefusesByName) {
-  EXPECT_EQ(Refusal(R"({"$where": "x"})"), "filter operator $where is not supported");
+  EXPECT_EQ(Refusal(R"({"$where": "x"})"), "filter operator $where is not supported; use $expr, not JavaScript");
   EXPECT_EQ(Refusal(R"({"$jsonSchema": {"properties": {"a": {"minimum": "1"}}}})"),
             "filter operator $jsonSchema: properties: a: minimum: must be of type number, not string");
   EXPECT_EQ(Refusal(R"({"a": {"$far": 1}})"), "filter operator $far is not supported (field 'a')");

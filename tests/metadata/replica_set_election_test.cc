@@ -7,10 +7,11 @@ namespace terrane::metadata {
 namespace {
 
 v1::ReplicaSetView Beat(ReplicaSetElection& election, const std::string& address, int second,
-                        const v1::ReplicaSetView& known = {}, bool leaves = false) {
+                        const v1::ReplicaSetView& known = {}, bool leaves = false, bool declines = false) {
   v1::ReplicaSetHeartbeatRequest request;
   request.set_address(address);
   request.set_leaves(leaves);
+  request.set_declines(declines);
   *request.mutable_known() = known;
   return election.Heartbeat(request, std::chrono::seconds(second), WallTime(1000));
 }
@@ -26,6 +27,17 @@ TEST(ReplicaSetElectionTest, KeepsThePrimaryUntilItIsSilentOrLeaves) {
   EXPECT_EQ(Beat(election, "b:1", 3, first).primary(), "a:1");
   Beat(election, "a:1", 3, second, /*leaves=*/true);
   EXPECT_EQ(Beat(election, "b:1", 3, second).primary(), "b:1");
+}
+
+TEST(ReplicaSetElectionTest, OneThatDeclinesIsThePrimaryOnlyIfNoOtherCanBe) {
+  ReplicaSetElection election;
+  const auto decline = [&](int second) { return Beat(election, "a:1", second, {}, false, /*declines=*/true); };
+  EXPECT_EQ(decline(0).primary(), "a:1");
+  EXPECT_EQ(Beat(election, "b:1", 0).primary(), "b:1");
+  EXPECT_EQ(Beat(election, "c:1", 2).primary(), "b:1");
+  EXPECT_NE(decline(3).primary(), "a:1");
+  EXPECT_EQ(Beat(election, "c:1", 3).primary(), "c:1");
+  EXPECT_EQ(decline(6).primary(), "a:1");
 }
 
 TEST(ReplicaSetElectionTest, ANewLeaderTakesOverWhatTheProxiesKnow) {

@@ -1,6 +1,7 @@
 #include "metadata/health/status_report.h"
 
 #include "common/disk.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "common/units.h"
 #include "metadata/health/group_problems.h"
@@ -89,6 +90,7 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
     response.set_chunks(static_cast<int64_t>(state.chunk_count()));
     response.set_feature_level(state.feature_level());
     response.set_copies(WantedCopies(state));
+    if (!state.Setting(kWriteLocksSetting).empty()) response.add_warnings(kWritesAreLocked);
     for (std::string& warning : WarningsAboutCopies(state)) response.add_warnings(std::move(warning));
     for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
     for (const auto& [id, record] : state.migrations()) {

@@ -37,6 +37,7 @@ class EventParts {
     *part->mutable_metadata() = event_->metadata();
     if (event_->has_users()) *part->mutable_users() = event_->users();
     if (event_->has_query_blocks()) *part->mutable_query_blocks() = event_->query_blocks();
+    if (event_->has_request_settings()) *part->mutable_request_settings() = event_->request_settings();
     event_ = nullptr;
     return part;
   }

@@ -49,10 +49,9 @@ Task Validate(Command& command) {
   CollectionSizes sizes;
   TERRANE_CO_RETURN_IF_ERROR(co_await MeasureCollection(command, &sizes));
   std::vector<std::string> findings;
-  const std::function<absl::Status()> verify = [&] {
-    return command.shared.proxy.admin->Verify(command.call(), command.collection, &findings);
-  };
-  TERRANE_CO_RETURN_IF_ERROR(co_await command.OnWorker(verify));
+  v1::VerifyCollectionRequest verify;
+  verify.set_collection(command.collection);
+  TERRANE_CO_RETURN_IF_ERROR(co_await ListFindings(command, verify, &findings));
   Size invalid;
   ArrayBuilder warnings, errors;
   if (const auto options = KnownOptions(command);
@@ -67,6 +66,13 @@ Task Validate(Command& command) {
   Builder& reply = command.reply;
   reply.Append("ns", command.collection).Append("nNonCompliantDocuments", Narrow(invalid.documents));
   reply.Append("nrecords", Narrow(sizes.total.documents)).Append("nIndexes", Narrow(std::ssize(sizes.indexes)));
+  // Findings are sentences, which do not tell what else is sound.
+  if (findings.empty()) {
+    Builder details;
+    for (const v1::Index& index : sizes.indexes) details.Append(index.name(), Object("valid", true));
+    reply.Append("nInvalidDocuments", 0).Append("indexDetails", details).Append("corruptRecords", ArrayBuilder());
+    reply.Append("extraIndexEntries", ArrayBuilder()).Append("missingIndexEntries", ArrayBuilder());
+  }
   reply.Append("valid", findings.empty())
       .Append("repaired", false)
       .Append("warnings", warnings)

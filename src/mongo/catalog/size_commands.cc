@@ -7,6 +7,8 @@
 #include "mongo/commands.h"
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/local_pipeline.h"
+#include "mongo/server/replica_set.h"
+#include "mongo/server/system_collections.h"
 #include "mongo/sharding/config_collections.h"
 #include "mongo/sharding/key_index.h"
 #include "mongo/sharding/layout.h"
@@ -47,6 +49,19 @@ Task MeasureDatabases(Command& command, std::string_view only, std::map<std::str
   co_return absl::OkStatus();
 }
 
+// Of the disks of the shards' leaders.
+Task AppendDiskSizes(Command& command, int64_t scale) {
+  v1::ListShardsResponse shards;
+  TERRANE_CO_RETURN_IF_ERROR(co_await FetchShards(command, &shards));
+  double total = 0, unused = 0;
+  for (const v1::Shard& shard : shards.shards()) {
+    total += static_cast<double>(shard.statistics().disk_total_bytes()) / static_cast<double>(scale);
+    unused += static_cast<double>(shard.statistics().disk_free_bytes()) / static_cast<double>(scale);
+  }
+  if (total > 0) command.reply.Append("fsUsedSize", total - unused).Append("fsTotalSize", total);
+  co_return absl::OkStatus();
+}
+
 }  // namespace
 
 Task ListDatabases(Command& command) {
@@ -56,6 +71,9 @@ Task ListDatabases(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   std::map<std::string, DatabaseSize> databases;
   TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, "", &databases));
+  if (!ShowsShards(command) && command.account().grants.Allow({access::action::kListDatabases})) {
+    for (const char* name : {"admin", "config", "local"}) databases.try_emplace(name);
+  }
   Documents entries;
   for (const auto& [name, size] : databases) {
     entries.push_back(Object("name", name).Append("sizeOnDisk", size.OnDisk()).Append("empty", false).Finish());
@@ -78,17 +96,24 @@ Task DbStats(Command& command) {
   std::map<std::string, DatabaseSize> databases;
   TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, command.request.database, &databases));
   const DatabaseSize& size = databases[std::string(command.request.database)];
-  const Value bytes = Narrow(size.bytes / scale);
+  // Version 0.1 gave whole numbers of the least width.
+  const bool follows = command.FollowsMongoDb();
+  const auto count = [follows](int64_t number) { return follows ? Value::Int64(number) : Narrow(number); };
+  const auto divided = [follows](int64_t bytes, int64_t by) {
+    return follows ? Value::Double(static_cast<double>(bytes) / static_cast<double>(by)) : Narrow(bytes / by);
+  };
   Builder& reply = command.reply;
-  reply.Append("db", command.request.database)
-      .Append("collections", Narrow(size.collections))
-      .Append("views", Narrow(size.views));
-  reply.Append("objects", Narrow(size.documents)).Append("avgObjSize", Narrow(size.Average()));
-  reply.Append("dataSize", bytes).Append("storageSize", Narrow(size.Stored() / scale));
-  reply.Append("totalSize", Narrow(size.OnDisk() / scale));
-  reply.Append("indexes", Narrow(size.indexes)).Append("indexSize", Narrow(size.index_bytes / scale));
-  reply.Append("scaleFactor", Narrow(scale));
-  co_return absl::OkStatus();
+  reply.Append("db", command.request.database).Append("collections", count(size.collections));
+  reply.Append("views", count(size.views)).Append("objects", count(size.documents));
+  reply.Append("avgObjSize", divided(size.bytes, std::max<int64_t>(size.documents, 1)));
+  reply.Append("dataSize", divided(size.bytes, scale)).Append("storageSize", divided(size.Stored(), scale));
+  reply.Append("indexes", count(size.indexes)).Append("indexSize", divided(size.index_bytes, scale));
+  reply.Append("totalSize", divided(size.OnDisk(), scale)).Append("scaleFactor", count(scale));
+  if (command.arguments.Flag("freeStorage")) {  // files have no free blocks for later writes
+    for (const char* name : {"freeStorageSize", "indexFreeStorageSize", "totalFreeStorageSize"})
+      reply.Append(name, 0.0);
+  }
+  co_return co_await AppendDiskSizes(command, scale);
 }
 
 Task CollStats(Command& command) {
@@ -100,11 +125,13 @@ Task CollStats(Command& command) {
   absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
   if (status.ok()) status = co_await MeasureCollection(command, &sizes);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
+  if (!status.ok()) TERRANE_CO_RETURN_IF_ERROR(RefuseOplog(command));
   Builder shards;
   for (const auto& [shard, size] : sizes.shards) shards.Append(shard, StorageStats(size, sizes, scale));
   command.reply = StorageStats(sizes.total, sizes, scale);
-  command.reply.Append("ns", command.collection)
-      .Append("sharded", collection != nullptr && !collection->looks_unsharded());
+  command.reply.Append("ns", command.collection);
+  if (!ShowsShards(command)) co_return absl::OkStatus();
+  command.reply.Append("sharded", collection != nullptr && !collection->looks_unsharded());
   command.reply.Append("nchunks", Narrow(sizes.total.chunks)).Append("shards", shards);
   co_return absl::OkStatus();
 }

@@ -57,13 +57,15 @@ Task MeasureCollection(Command& command, CollectionSizes* sizes) {
 int64_t ReadScale(Arguments& arguments) {
   const int64_t scale = arguments.Count("scale").value_or(1);
   if (scale == 0) arguments.Fail(Error(Code::kBadValue, "scale must be 1 or greater"));
-  return scale;
+  return std::min<int64_t>(scale, INT32_MAX);
 }
 
 Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale) {
   const std::vector<v1::Index>& indexes = all.indexes;
   Builder index_sizes;
+  ArrayBuilder builds;
   for (const v1::Index& index : indexes) {
+    if (index.state() == v1::Index::BUILDING) builds.Add(index.name());
     const auto known = size.of_index.find(index.id());
     index_sizes.Append(index.name(), Narrow(known == size.of_index.end() ? 0 : known->second / scale));
   }
@@ -71,6 +73,7 @@ Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale
   Builder stats =
       Object("count", Narrow(size.documents)).Append("size", bytes).Append("avgObjSize", Narrow(size.Average()));
   stats.Append("storageSize", Narrow(size.Stored() / scale)).Append("totalSize", Narrow(size.OnDisk() / scale));
+  stats.Append("freeStorageSize", 0).Append("numOrphanDocs", 0);  // `count` has only what its shard owns
   stats.Append("capped", all.options.has_capped_bytes());
   if (all.options.has_capped_bytes())
     stats.Append("max", Narrow(all.options.capped_documents()))
@@ -81,6 +84,7 @@ Builder StorageStats(const Size& size, const CollectionSizes& all, int64_t scale
                                    .Append("avgBucketSize", Narrow(size.Average()))
                                    .Append("numMeasurementsCommitted", Narrow(size.documents)));
   stats.Append("nindexes", static_cast<int32_t>(indexes.size()))
+      .Append("indexBuilds", builds)
       .Append("indexSizes", index_sizes)
       .Append("totalIndexSize", Narrow(size.index_bytes / scale));
   return stats.Append("scaleFactor", Narrow(scale));

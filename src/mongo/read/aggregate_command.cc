@@ -10,8 +10,10 @@
 #include "mongo/read/change_stream.h"
 #include "mongo/read/find_options.h"
 #include "mongo/read/reading.h"
+#include "mongo/rehearsal/checks.h"
 #include "mongo/variables.h"
 #include "query/pipeline.h"
+#include "query/search_stages.h"
 
 namespace terrane::mongo {
 namespace {
@@ -35,6 +37,7 @@ absl::StatusOr<std::string> TranslateStages(std::string_view given, Field* repor
     } else if (std::find(known.begin(), known.end(), stage.name) != known.end()) {
       stages.Add(element.value);
     } else {
+      TERRANE_RETURN_IF_ERROR(Annotate(query::RefuseSearchStage(stage.name), stage.name));
       return Error(Code::kUnrecognizedStage, "Unrecognized pipeline stage name: '", stage.name, "'");
     }
   }
@@ -53,8 +56,11 @@ absl::Status CheckOtherCollections(Command& command, std::string_view stages, st
           require({access::action::kFind, command.request.database, "", access::Need::Kind::kSomewhere}));
     }
   }
-  TERRANE_RETURN_IF_ERROR(access::CheckPipeline(command.account().grants, command.collection, stages,
-                                                command.call().waivers().validator, require));
+  // Wide grants would skip the checks, from which the audit log learns the collections.
+  const access::Grants none;
+  const access::Grants& known = command.shared.proxy.guard->audits_access() ? none : command.account().grants;
+  TERRANE_RETURN_IF_ERROR(
+      access::CheckPipeline(known, command.collection, stages, command.call().waivers().validator, require));
   const std::optional<Field> stage = document::WritingStage(stages);
   if (!stage) return absl::OkStatus();
   if (Arguments("readConcern", command.arguments.Document("readConcern")).Text("level") == "linearizable")
@@ -100,12 +106,9 @@ Task RunStages(Command& command, const Field& report, const std::string& stages,
   co_return co_await AnswerWithPipeline(command, collated, options);
 }
 
-}  // namespace
-
-Task Aggregate(Command& command) {
+// Returns the pipeline.
+absl::StatusOr<std::string> ReadAggregate(Command& command, CursorOptions* options, AskedCollation* collation) {
   Arguments& arguments = command.arguments;
-  if (command.transaction != nullptr) arguments.Refuse({"explain"});
-  if (command.transaction == nullptr && arguments.Flag("explain")) co_return co_await Explain(command);
   const bool of_database = command.value.IsNumber();
   if (of_database) {
     command.collection = StrCat(command.request.database, proxy::kWithoutCollection);
@@ -113,13 +116,25 @@ Task Aggregate(Command& command) {
     command.ReadCollection();
   }
   arguments.Require("pipeline");
-  const std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
-  CursorOptions options = ReadCursorOptions(command);
-  options.may_use_disk = MayUseDisk(arguments);
-  options.search = ReadSearchOptions(command, arguments);
+  std::string given = Variables(command.variables, &arguments).InPipeline(arguments.Array("pipeline"));
+  *options = ReadCursorOptions(command);
+  options->may_use_disk = MayUseDisk(arguments);
+  options->search = ReadSearchOptions(command, arguments);
   command.ReadBypass();
-  const AskedCollation collation = ReadCollation(arguments);
-  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
+  *collation = ReadCollation(arguments);
+  TERRANE_RETURN_IF_ERROR(arguments.Finish());
+  return given;
+}
+
+}  // namespace
+
+Task Aggregate(Command& command) {
+  Arguments& arguments = command.arguments;
+  if (command.transaction != nullptr) arguments.Refuse({"explain"});
+  if (command.transaction == nullptr && arguments.Flag("explain")) co_return co_await Explain(command);
+  CursorOptions options;
+  AskedCollation collation;
+  TERRANE_CO_ASSIGN_OR_RETURN(const std::string given, ReadAggregate(command, &options, &collation));
   if (IsChangeStream(given)) co_return co_await OpenChangeStream(command, given, collation, options);
   Field report;
   const absl::StatusOr<std::string> stages = TranslateStages(given, &report);
@@ -130,6 +145,20 @@ Task Aggregate(Command& command) {
   // The error for a duplicate names this collection.
   if (!status.ok() && !target.empty()) command.collection = target;
   co_return status;
+}
+
+absl::Status CheckAggregate(Command& command, CheckDepth* depth) {
+  command.arguments.Flag("explain");
+  CursorOptions options;
+  AskedCollation collation;
+  TERRANE_ASSIGN_OR_RETURN(const std::string given, ReadAggregate(command, &options, &collation));
+  if (IsChangeStream(given)) return CheckChangeStream(command, given);
+  Field report;
+  TERRANE_ASSIGN_OR_RETURN(const std::string stages, TranslateStages(given, &report));
+  if (!report.name.empty()) *depth = CheckDepth::kName;  // it reads its options as it runs
+  std::string target;
+  TERRANE_RETURN_IF_ERROR(CheckOtherCollections(command, stages, &target));
+  return CheckStages(command, WithCollation(collation, stages));
 }
 
 }  // namespace terrane::mongo

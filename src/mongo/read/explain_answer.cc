@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "mongo/read/mongod_plan.h"
+
 namespace terrane::mongo {
 namespace {
 
@@ -21,9 +23,15 @@ struct StageWork {
   int64_t documents = 0;
 };
 
-Builder StageOf(const v1::PlanStage& stage, bool with_work) {
+Builder StageOf(const ExplainedRun& run, const v1::PlanStage& stage, bool with_work) {
   Builder out = Object("stage", stage.name());
   if (!stage.index().empty()) out.Append("indexName", stage.index()).Append("isMultiKey", stage.arrays());
+  for (const v1::Index& index : run.indexes) {
+    if (index.name() != stage.index()) continue;
+    out.Append("isUnique", index.unique())
+        .Append("isSparse", index.sparse())
+        .Append("isPartial", !index.filter().empty());
+  }
   if (!stage.key().empty()) out.AppendDocument(stage.name() == "SORT" ? "sortPattern" : "keyPattern", stage.key());
   if (stage.name().ends_with("SCAN")) out.Append("direction", stage.backward() ? "backward" : "forward");
   Builder bounds;
@@ -35,25 +43,33 @@ Builder StageOf(const v1::PlanStage& stage, bool with_work) {
   if (!stage.bounds().empty()) out.Append("indexBounds", bounds);
   if (with_work) {
     out.Append("nReturned", Narrow(stage.returned()));
+    if (stage.name() == "DELETE") out.Append("nWouldDelete", Narrow(stage.returned()));
+    if (stage.name() == "UPDATE") out.Append("nMatched", Narrow(stage.returned()));
     if (!stage.index().empty()) out.Append("keysExamined", Narrow(stage.entries()));
     if (stage.index().empty() && (stage.inputs().empty() || stage.name() == "FETCH"))
       out.Append("docsExamined", Narrow(stage.documents()));
   }
-  if (stage.inputs_size() == 1) return out.Append("inputStage", StageOf(stage.inputs(0), with_work));
+  if (stage.inputs_size() == 1) return out.Append("inputStage", StageOf(run, stage.inputs(0), with_work));
   ArrayBuilder inputs;
-  for (const v1::PlanStage& input : stage.inputs()) inputs.Add(StageOf(input, with_work));
+  for (const v1::PlanStage& input : stage.inputs()) inputs.Add(StageOf(run, input, with_work));
   if (inputs.size() > 0) out.Append("inputStages", inputs);
   return out;
 }
 
-// Each copy and each page chooses for itself.
-v1::PlanStage WinningPlanOf(const v1::ShardPlans& shard) {
-  if (shard.chosen_size() == 1) return shard.chosen(0);
-  v1::PlanStage all;
-  all.set_name(shard.chosen().empty() ? "EOF" : "OR");
-  *all.mutable_inputs() = shard.chosen();
-  for (const v1::PlanStage& one : shard.chosen()) all.set_returned(all.returned() + one.returned());
-  return all;
+Builder WithPlans(const ExplainedRun& run, Builder query, const v1::ShardPlans& plans) {
+  ArrayBuilder rejected;
+  for (const v1::PlanStage& plan : plans.rejected()) rejected.Add(StageOf(run, plan, false));
+  return query.Append("winningPlan", StageOf(run, WinningPlanOf(plans), false)).Append("rejectedPlans", rejected);
+}
+
+Builder WorkOfPlan(const ExplainedRun& run, const v1::PlanStage& plan) {
+  return StageWork().Add(plan).Describe(plan.returned()).Append("executionStages", StageOf(run, plan, true));
+}
+
+ArrayBuilder WorkOfTrials(const ExplainedRun& run, const v1::ShardPlans& plans) {
+  ArrayBuilder trials;
+  for (const v1::PlanStage& plan : plans.rejected()) trials.Add(WorkOfPlan(run, plan));
+  return trials;
 }
 
 Builder TopStageOf(const v1::ExplainResponse& plans) {
@@ -70,16 +86,14 @@ Builder TopStageOf(const v1::ExplainResponse& plans) {
 
 Builder QueryPlannerOf(const ExplainedRun& run) {
   const Builder query = Object("namespace", run.collection)
-                            .AppendDocument("parsedQuery", run.filter.empty() ? kEmptyDocument : run.filter);
+                            .AppendDocument("parsedQuery", run.filter.empty() ? kEmptyDocument : run.filter)
+                            .Append("indexFilterSet", false)
+                            .Append("queryHash", run.hash)
+                            .Append("planCacheShapeHash", run.hash);
+  if (!run.shows_shards) return WithPlans(run, query, PlansOfMongod(run));
   ArrayBuilder shards;
-  for (const v1::ShardPlans& shard : run.plans.shards()) {
-    ArrayBuilder rejected;
-    for (const v1::PlanStage& plan : shard.rejected()) rejected.Add(StageOf(plan, false));
-    shards.Add(Builder(query)
-                   .Append("shardName", shard.shard())
-                   .Append("winningPlan", StageOf(WinningPlanOf(shard), false))
-                   .Append("rejectedPlans", rejected));
-  }
+  for (const v1::ShardPlans& shard : run.plans.shards())
+    shards.Add(WithPlans(run, Builder(query).Append("shardName", shard.shard()), shard));
   return Builder(query)
       .Append("mongosPlannerVersion", 1)
       .Append("winningPlan", TopStageOf(run.plans).Append("shards", shards))
@@ -87,18 +101,21 @@ Builder QueryPlannerOf(const ExplainedRun& run) {
 }
 
 Builder ExecutionStatsOf(const ExplainedRun& run, bool with_rejected) {
-  const auto work_of = [](const v1::PlanStage& plan) {
-    return StageWork().Add(plan).Describe(plan.returned()).Append("executionStages", StageOf(plan, true));
-  };
+  if (!run.shows_shards) {
+    const v1::ShardPlans plans = PlansOfMongod(run);
+    Builder stats = StageWork().Add(plans.chosen(0)).Describe(run.plans.matches()).Append("executionSuccess", true);
+    stats.Append("executionTimeMillis", Narrow(run.milliseconds));
+    stats.Append("executionStages", StageOf(run, plans.chosen(0), true));
+    if (with_rejected) stats.Append("allPlansExecution", WorkOfTrials(run, plans));
+    return stats;
+  }
   StageWork total;
   ArrayBuilder shards, trials;
   for (const v1::ShardPlans& shard : run.plans.shards()) {
     const v1::PlanStage winner = WinningPlanOf(shard);
     total.Add(winner);
-    shards.Add(work_of(winner).Append("shardName", shard.shard()).Append("executionSuccess", true));
-    ArrayBuilder rejected;
-    for (const v1::PlanStage& plan : shard.rejected()) rejected.Add(work_of(plan));
-    trials.Add(Object("shardName", shard.shard()).Append("allPlans", rejected));
+    shards.Add(WorkOfPlan(run, winner).Append("shardName", shard.shard()).Append("executionSuccess", true));
+    trials.Add(Object("shardName", shard.shard()).Append("allPlans", WorkOfTrials(run, shard)));
   }
   Builder top = TopStageOf(run.plans).Append("nReturned", Narrow(run.plans.matches()));
   top.Append("executionTimeMillis", Narrow(run.milliseconds)).Append("shards", shards);

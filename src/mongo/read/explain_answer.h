@@ -1,10 +1,12 @@
-// Plans as MongoDB's router shows them, so that mongosh and Compass understand them. Pure.
+// Plans as MongoDB shows them, so that mongosh and Compass understand them. Pure.
 #pragma once
 
 #include <string>
+#include <vector>
 
 #include "mongo/bson.h"
 #include "terrane/v1/documents.pb.h"
+#include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::mongo {
 
@@ -13,6 +15,12 @@ struct ExplainedRun {
   std::string filter;  // BSON
   v1::ExplainResponse plans;
   int64_t milliseconds = 0;
+  std::string hash{};  // of the shape of the search
+  bool shows_shards = true;
+  std::vector<v1::Index> indexes{};
+  // For the form without shards:
+  bool is_clustered = false;
+  std::vector<std::string> last_stages{};  // what happens to the matches, such as LIMIT or DELETE
 };
 
 Builder QueryPlannerOf(const ExplainedRun& run);

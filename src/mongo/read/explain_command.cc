@@ -1,12 +1,20 @@
 // explain: how the shards search for the documents of a command. It changes nothing.
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
+#include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/protocol/versions.h"
 #include "mongo/read/explain_answer.h"
 #include "mongo/read/find_options.h"
 #include "mongo/read/local_pipeline.h"
+#include "mongo/server/replica_set.h"
 #include "mongo/variables.h"
 #include "proxy/pipeline/distinct_pipeline.h"
 #include "query/needs.h"
+#include "rpc/scram.h"
+#include "workload/query_shape.h"
 
 namespace terrane::mongo {
 namespace {
@@ -70,6 +78,30 @@ absl::StatusOr<std::string> ReadExplained(const Command& command, std::string_vi
   return query::FirstMatchesOf(pipeline).filter;
 }
 
+std::vector<std::string> LastStagesOf(std::string_view name, Arguments& explained, const v1::FindRequest& find) {
+  if (name == "aggregate" || name == "distinct") return {};
+  if (name == "count") return {"COUNT"};
+  if (name != "find") return {name == "delete" || explained.Flag("remove") ? "DELETE" : "UPDATE"};
+  std::vector<std::string> stages;
+  if (find.skip() > 0) stages.emplace_back("SKIP");
+  if (!find.projection().empty()) stages.emplace_back("PROJECTION_DEFAULT");
+  if (find.limit() > 0) stages.emplace_back("LIMIT");
+  return stages;
+}
+
+// The same for queries that differ only in their values.
+std::string HashOfShape(const workload::Query& query, std::string_view projection) {
+  const std::string key = StrCat(workload::KeyOf(workload::ShapeOf(query)), projection);
+  return absl::AsciiStrToUpper(absl::BytesToHexString(rpc::Sha256(key)));
+}
+
+Builder ServerInfoOf(const Shared& shared) {
+  const size_t colon = shared.address.rfind(':');
+  Builder info = Object("host", shared.address.substr(0, colon));
+  if (int32_t port = 0; absl::SimpleAtoi(shared.address.substr(colon + 1), &port)) info.Append("port", port);
+  return info.Append("version", kMongoVersion).Append("gitVersion", shared.commit);
+}
+
 }  // namespace
 
 Task Explain(Command& command) {
@@ -103,10 +135,26 @@ Task Explain(Command& command) {
   const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run.plans);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
   run.milliseconds = (Clock::System()->Now() - command.began) / std::chrono::milliseconds(1);
+  const auto map = command.shared.proxy.routes->Get();
+  if (const auto* const routes = map->FindCollection(command.collection);
+      routes != nullptr && routes->indexes != nullptr)
+    run.indexes = *routes->indexes;
+  run.shows_shards = ShowsShards(command);
+  run.is_clustered = KnownOptions(command)->has_clustered_index();
+  run.last_stages = LastStagesOf(first.name, explained, request.find());
+  workload::Query shape{.operation = "find",
+                        .collection = command.collection,
+                        .filter = *filter,
+                        .sort = request.find().sort(),
+                        .collation = explained.Document("collation")};
+  run.hash = HashOfShape(shape, request.find().projection()).substr(0, 8);
+  shape.operation = request.has_aggregate() ? "aggregate" : first.name;
+  if (request.has_aggregate()) shape.filter = request.aggregate().pipeline();
   command.reply.Append("explainVersion", "1").Append("queryPlanner", QueryPlannerOf(run));
   if (verbosity != "queryPlanner")
     command.reply.Append("executionStats", ExecutionStatsOf(run, verbosity != "executionStats"));
-  command.reply.AppendDocument("command", inner);
+  command.reply.Append("queryShapeHash", HashOfShape(shape, request.find().projection()));
+  command.reply.AppendDocument("command", inner).Append("serverInfo", ServerInfoOf(command.shared));
   co_return absl::OkStatus();
 }
 

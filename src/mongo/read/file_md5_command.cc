@@ -1,15 +1,11 @@
 #include "mongo/read/file_md5_command.h"
 
-#include <openssl/evp.h>
-
 #include <algorithm>
-#include <array>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <string>
 
-#include "absl/strings/escaping.h"
+#include "mongo/md5.h"
 #include "mongo/read/reading.h"
 
 namespace terrane::mongo {
@@ -46,10 +42,7 @@ std::string StagesOfAnyChunk(ValueView file, int64_t first) {
 
 class FileDigest {
  public:
-  absl::Status Begin() {
-    if (context_ != nullptr && EVP_DigestInit_ex(context_.get(), EVP_md5(), nullptr) == 1) return absl::OkStatus();
-    return FailedPrecondition("the OpenSSL of this proxy does not offer MD5");
-  }
+  absl::Status Begin() { return md5_.Begin(); }
 
   absl::Status Add(const Documents& run) {
     for (const std::string& chunk : run) {
@@ -60,7 +53,7 @@ class FileDigest {
       std::string_view bytes = data.AsBinary();
       if (data.BinarySubtype() == document::kOldBinarySubtype)
         bytes.remove_prefix(std::min(bytes.size(), sizeof(int32_t)));
-      EVP_DigestUpdate(context_.get(), bytes.data(), bytes.size());
+      md5_.Add(bytes);
       largest_ = std::max(largest_, chunk.size());
       ++chunks_;
     }
@@ -72,18 +65,13 @@ class FileDigest {
                  " chunks, one is missing or repeated");
   }
 
-  std::string Finish() {
-    std::array<unsigned char, EVP_MAX_MD_SIZE> digest{};
-    unsigned size = 0;
-    EVP_DigestFinal_ex(context_.get(), digest.data(), &size);
-    return absl::BytesToHexString({reinterpret_cast<const char*>(digest.data()), size});
-  }
+  std::string Finish() { return md5_.Finish(); }
 
   int64_t chunks() const { return chunks_; }
   size_t largest() const { return largest_; }
 
  private:
-  const std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)> context_{EVP_MD_CTX_new(), EVP_MD_CTX_free};
+  Md5 md5_;
   int64_t chunks_ = 0;
   size_t largest_ = 0;
 };

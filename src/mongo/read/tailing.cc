@@ -4,6 +4,7 @@
 
 #include "document/limits.h"
 #include "mongo/admin.h"
+#include "mongo/server/system_collections.h"
 #include "proxy/read/collected_stream.h"
 #include "proxy/read/find_plan.h"
 
@@ -119,7 +120,10 @@ Task AnswerWithTail(Command& command, const v1::FindRequest& find, const CursorO
   std::shared_ptr<const proxy::OpenCollection> collection;
   const absl::Status opened = co_await Open(command, IfMissing::kFail, &collection);
   Documents batch;
-  if (IsMissingCollection(opened)) co_return co_await AnswerWithDocuments(command, batch, options);
+  if (IsMissingCollection(opened)) {
+    TERRANE_CO_RETURN_IF_ERROR(RefuseOplog(command));
+    co_return co_await AnswerWithDocuments(command, batch, options);
+  }
   TERRANE_CO_RETURN_IF_ERROR(opened);
   if (!collection->pattern.by_insertion())
     co_return Error(Code::kBadValue, "tailable cursor requested on non capped collection ", command.collection);

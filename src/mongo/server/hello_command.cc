@@ -1,12 +1,13 @@
-// The handshake, which drivers repeat to watch the server, and replSetGetStatus, with which health checks do.
+// The handshake, which drivers repeat to watch the server.
 
 #include "common/logging.h"
-#include "document/bytes.h"
 #include "document/extended_json.h"
 #include "document/limits.h"
 #include "mongo/commands.h"
 #include "mongo/protocol/compression.h"
 #include "mongo/protocol/versions.h"
+#include "mongo/server/replica_set.h"
+#include "mongo/users/user_lookup.h"
 
 namespace terrane::mongo {
 
@@ -20,10 +21,13 @@ absl::Status Introduce(Command& command, std::string_view client) {
     return Error(Code::kClientMetadataCannotBeMutated,
                  "The client metadata document may only be sent in the first hello");
   }
-  LogInfo("mongo", "a driver has connected",
-          {{"client", command.peer.address}, {"about", document::ToRelaxedJson(client)}});
+  if (!command.shared.verbosity.quiet) {
+    LogInfo("mongo", "a driver has connected",
+            {{"client", command.peer.address}, {"about", document::ToRelaxedJson(client)}});
+  }
   const std::optional<ValueView> name = document::FindField(client, "application.name");
   std::lock_guard lock(command.shared.peers_mutex);
+  command.peer.description = client;
   if (name && name->type() == Type::kString) command.peer.application = name->AsString();
   return absl::OkStatus();
 }
@@ -35,31 +39,6 @@ void AgreeOnCompressors(Command& command) {
     if (name.value.type() == Type::kString && KnowsCompressor(name.value.AsString())) common.Add(name.value);
   }
   if (common.size() > 0) command.reply.Append("compression", common);
-}
-
-void AppendRole(Command& command, const Topology::State& topology) {
-  Builder& reply = command.reply;
-  const v1::ReplicaSetView& set = topology.set;
-  const bool is_primary = set.primary() == set.me();
-  reply.Append(command.name == "hello" ? "isWritablePrimary" : "ismaster", is_primary);
-  reply.Append("topologyVersion",
-               Object("processId", Value::ObjectId(command.shared.service_id)).Append("counter", topology.counter));
-  if (set.hosts().empty()) {
-    reply.Append("msg", "isdbgrid");  // so drivers take this server for a mongos
-    return;
-  }
-  ArrayBuilder hosts;
-  for (const std::string& host : set.hosts()) hosts.Add(host);
-  reply.Append("setName", command.shared.topology.set_name())
-      .Append("setVersion", 1)
-      .Append("hosts", hosts)
-      .Append("secondary", !is_primary);
-  // Before the first answer of the metadata service, the own address may be 0.0.0.0.
-  if (!set.primary().empty()) reply.Append("primary", set.primary()).Append("me", set.me());
-  reply.Append("lastWrite", Object("lastWriteDate", Value::Date(Clock::System()->Wall().count())));  // no proxy lags
-  std::string election("\x7f\xff\xff\xff");
-  document::AppendBig(set.election(), &election);
-  if (is_primary) reply.Append("electionId", Value::ObjectId(election));
 }
 
 Task AwaitOtherTopology(Command& command, int64_t counter, int64_t most_ms) {
@@ -80,7 +59,7 @@ absl::Status AnswerHello(Command& command, const Topology::State& topology) {
   if (const std::string_view client = command.arguments.Document("client"); !client.empty())
     TERRANE_RETURN_IF_ERROR(Introduce(command, client));
   Builder& reply = command.reply;
-  AppendRole(command, topology);
+  AppendRole(command.shared, topology, command.name == "hello" ? "isWritablePrimary" : "ismaster", &reply);
   if (command.arguments.Flag("helloOk")) reply.Append("helloOk", true);
   reply.Append("maxBsonObjectSize", static_cast<int32_t>(document::kMaxDocumentBytes));
   reply.Append("maxMessageSizeBytes", kMaxMessageBytes).Append("maxWriteBatchSize", kMaxStatements);
@@ -91,8 +70,8 @@ absl::Status AnswerHello(Command& command, const Topology::State& topology) {
       .Append("maxWireVersion", kGreatestWireVersion)
       .Append("readOnly", false);
   AgreeOnCompressors(command);
-  if (command.arguments.Any("saslSupportedMechs"))
-    reply.Append("saslSupportedMechs", ArrayBuilder().Add("SCRAM-SHA-256"));
+  if (const std::optional<ValueView> user = command.arguments.Any("saslSupportedMechs"))
+    reply.Append("saslSupportedMechs", LoginMechanisms(command, user->type() == Type::kString ? user->AsString() : ""));
   if (command.arguments.Flag("loadBalanced")) reply.Append("serviceId", Value::ObjectId(command.shared.service_id));
   return command.arguments.status();
 }
@@ -100,6 +79,7 @@ absl::Status AnswerHello(Command& command, const Topology::State& topology) {
 }  // namespace
 
 Task Hello(Command& command) {
+  command.tells_time = true;
   Arguments known("topologyVersion", command.arguments.Document("topologyVersion"));
   const std::optional<int64_t> counter = known.Count("counter");
   const std::optional<int64_t> most_ms = counter ? command.arguments.Count("maxAwaitTimeMS") : std::nullopt;
@@ -123,29 +103,6 @@ Task Hello(Command& command) {
   command.repeats = most_ms && command.request.allows_more_answers && command.request.wants_answer;
   if (command.repeats) command.peer.streamed = topology.counter;
   co_return absl::OkStatus();
-}
-
-absl::Status ReplSetGetStatus(Command& command) {
-  const v1::ReplicaSetView set = command.shared.topology.Get().set;
-  if (set.hosts().empty())
-    return Error(Code::kNoReplicationEnabled, "this proxy poses as a mongos; see the setting mongo-replica-set");
-  const Value now = Value::Date(Clock::System()->Wall().count());
-  const auto state = [&set](const std::string& host) { return host == set.primary() ? 1 : 2; };
-  ArrayBuilder members;
-  for (const std::string& host : set.hosts()) {
-    Builder member;
-    member.Append("_id", static_cast<int32_t>(members.size())).Append("name", host).Append("health", 1.0);
-    member.Append("state", state(host))
-        .Append("stateStr", host == set.primary() ? "PRIMARY" : "SECONDARY")
-        .Append("optimeDate", now);
-    if (host == set.me()) member.Append("self", true);
-    members.Add(member);
-  }
-  command.reply.Append("set", command.shared.topology.set_name())
-      .Append("date", now)
-      .Append("myState", state(set.me()));
-  command.reply.Append("term", static_cast<int64_t>(set.election())).Append("members", members);
-  return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -3,20 +3,38 @@
 namespace terrane::mongo {
 
 void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address) {
+  pose_ = Pose::kReplicaSet;
   set_name_ = name;
   state_.set.add_hosts(address);
   state_.set.set_me(address);
-  heartbeats_ = std::thread([this, admin, address] { SendHeartbeats(admin, address); });
+  advertised_ = address;
+  heartbeats_ = std::thread([this, admin] {
+    for (std::unique_lock lock(mutex_); !state_.stops; lock.lock()) {
+      const std::string current = advertised_;
+      lock.unlock();
+      SendHeartbeats(admin, current);
+    }
+  });
+}
+
+void Topology::Advertise(std::string address) {
+  const std::lock_guard lock(mutex_);
+  advertised_ = std::move(address);
+  leaves_.notify_all();
 }
 
 void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& address) {
-  constexpr std::chrono::milliseconds kPause(500);
   v1::ReplicaSetHeartbeatRequest request;
   request.set_name(set_name_);
   request.set_address(address);
   while (true) {
+    {
+      std::lock_guard lock(mutex_);
+      request.set_declines(Clock::System()->Now() < declines_until_);
+    }
     v1::ReplicaSetView view;
-    const absl::Status status = admin->Run(frames::Call(Clock::System()->Now() + kPause), "", request, &view);
+    const absl::Status status =
+        admin->Run(frames::Call(Clock::System()->Now() + kBetweenHeartbeats), "", request, &view);
     if (request.leaves()) return;
     if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString()) {
       std::unique_lock lock(mutex_);
@@ -24,8 +42,15 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
       Changed(std::move(lock));
     }
     std::unique_lock lock(mutex_);
-    request.set_leaves(stopped_.wait_for(lock, kPause, [this] { return state_.stops; }));
+    if (status.ok()) state_.heard = Clock::System()->Wall();
+    request.set_leaves(
+        leaves_.wait_for(lock, kBetweenHeartbeats, [&] { return state_.stops || advertised_ != address; }));
   }
+}
+
+void Topology::DeclineUntil(MonotonicTime time) {
+  std::lock_guard lock(mutex_);
+  declines_until_ = time;
 }
 
 void Topology::SetCutOff(bool is_cut_off) {
@@ -38,7 +63,7 @@ void Topology::Stop() {
   std::unique_lock lock(mutex_);
   state_.stops = true;
   Changed(std::move(lock));
-  stopped_.notify_all();
+  leaves_.notify_all();
   if (heartbeats_.joinable()) heartbeats_.join();
 }
 

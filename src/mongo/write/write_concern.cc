@@ -13,7 +13,7 @@ namespace {
 constexpr int64_t kCopiesOfAnyMajority = 2;
 
 int64_t NumberInWriteConcern(Command& command, std::string_view name) {
-  const std::optional<ValueView> value = FindDirect(command.arguments.Document("writeConcern"), name);
+  const std::optional<ValueView> value = FindDirect(command.WriteConcern(), name);
   return value ? std::clamp<int64_t>(value->ToInt64().value_or(0), 0, INT32_MAX) : 0;
 }
 
@@ -43,8 +43,8 @@ Task AwaitCopies(Command& command, const std::string& shard, int64_t wanted, Mon
 }  // namespace
 
 bool HasStrictWriteConcern(Command& command) {
-  return !command.arguments.Document("writeConcern").empty() && command.durable == v1::MAJORITY &&
-         DurabilityOf(command.arguments.Document("writeConcern"), command.transaction_id.has_value()).ok() &&
+  return !command.WriteConcern().empty() && command.durable == v1::MAJORITY &&
+         DurabilityOf(command.WriteConcern(), command.transaction_id.has_value()).ok() &&
          (NumberInWriteConcern(command, "w") > kCopiesOfAnyMajority || NumberInWriteConcern(command, "wtimeout") > 0);
 }
 

@@ -42,8 +42,9 @@ class AdminCalls {
   absl::Status Run(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
                    google::protobuf::Message* response);
   static bool IsLocal(const google::protobuf::Message& request);
-  // Cluster.Verify, without repairs. Blocks.
-  absl::Status Verify(const frames::Call& call, const std::string& collection, std::vector<std::string>* findings);
+  // Cluster.Verify or Cluster.Check. Blocks.
+  absl::Status ListFindings(const frames::Call& call, const google::protobuf::Message& request,
+                            std::vector<std::string>* findings);
 
  private:
   absl::Status RunLocal(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,

@@ -1,0 +1,41 @@
+#include "mongo/server/system_collections.h"
+
+#include "mongo/server/replica_set.h"
+
+namespace terrane::mongo {
+namespace {
+
+std::vector<std::string_view> SystemCollectionsOf(std::string_view database, Pose pose) {
+  if (database == "local" && pose == Pose::kReplicaSet) return {"system.replset"};
+  if (database != "config" || pose != Pose::kMongos) return {};
+  return {"changelog", "chunks", "collections", "databases", "mongos", "settings", "shards", "tags", "version"};
+}
+
+}  // namespace
+
+absl::Status RefuseOplog(const Command& command) {
+  if (command.collection != "local.oplog.rs" || command.shared.topology.pose() == Pose::kStandalone ||
+      !command.FollowsMongoDb())
+    return absl::OkStatus();
+  return Error(Code::kCommandNotSupported,
+               "Terrane has no local.oplog.rs. Read changes from change streams, such as db.watch()");
+}
+
+absl::Status ReadLocalCollection(const Command& command, Documents* documents) {
+  if (command.collection == "local.system.replset" && command.shared.topology.pose() == Pose::kReplicaSet)
+    documents->push_back(ReplicaSetConfig(command.shared).Finish());
+  return RefuseOplog(command);
+}
+
+void ListSystemCollections(const Command& command, access::Actions actions, bool name_only, Documents* entries) {
+  const std::string_view database = command.request.database;
+  for (const std::string_view name : SystemCollectionsOf(database, command.shared.topology.pose())) {
+    const bool is_stored = command.shared.proxy.routes->Get()->FindCollection(StrCat(database, ".", name)) != nullptr;
+    if (is_stored || !command.account().grants.Allow({actions, database, name, access::Need::Kind::kOne})) continue;
+    Builder entry = Object("name", name).Append("type", "collection");
+    if (!name_only) entry.Append("options", Builder()).Append("info", Object("readOnly", false));
+    entries->push_back(entry.Finish());
+  }
+}
+
+}  // namespace terrane::mongo
