@@ -5,6 +5,7 @@
 #include <span>
 
 #include "absl/container/inlined_vector.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
@@ -23,9 +24,9 @@ using SortParts = std::vector<SortOrder::Part>;
 absl::Status CheckSortPath(std::string_view path) {
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
-    if (dot == start) return InvalidArgument("sort path '", path, "' has an empty component");
+    if (dot == start) return Mistaken(GapInPath(path), "sort path '", path, "' has an empty component");
     if (path[start] == '$' && !IsFieldOfReference(path.substr(start, dot - start)))
-      return InvalidArgument("sort path '", path, "' has a component that begins with $");
+      return Mistaken({Flaw::kDollar, "", "path"}, "sort path '", path, "' has a component that begins with $");
     start = dot + 1;
   }
   return absl::OkStatus();
@@ -174,14 +175,16 @@ absl::StatusOr<SortOrder> SortOrder::Parse(std::string_view bson, Repeated repea
     }
     TERRANE_RETURN_IF_ERROR(CheckSortPath(field.name));
     const int64_t direction = field.value.ToInt64().value_or(0);
-    if (direction != 1 && direction != -1) return InvalidArgument("sort field '", field.name, "' must be 1 or -1");
+    if (direction != 1 && direction != -1)
+      return Mistaken({field.value.IsNumber() ? Flaw::kValue : Flaw::kType, "", "$sort"}, "sort field '", field.name,
+                      "' must be 1 or -1");
     if (const auto earlier = std::ranges::find(order.parts_, field.name, &Part::path); earlier == order.parts_.end()) {
       order.parts_.push_back({.path = std::string(field.name), .descending = direction == -1});
     } else if (repeated == Repeated::kLastDirection) {
       earlier->descending = direction == -1;
     }
   }
-  if (order.parts_.empty()) return InvalidArgument("a sort order needs at least one field");
+  if (order.parts_.empty()) return Mistaken({Flaw::kEmpty}, "a sort order needs at least one field");
   return order;
 }
 

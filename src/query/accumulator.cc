@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <iterator>
 
+#include "common/error_kind.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/expression/percentile.h"
 #include "query/options.h"
@@ -116,23 +118,31 @@ absl::StatusOr<int64_t> ConstantCount(const Accumulator& accumulator) {
 
 absl::StatusOr<Accumulator> Accumulator::Parse(std::string_view field, ValueView spec) {
   if (spec.type() != Type::kDocument) {
-    return InvalidArgument("needs an accumulator such as {\"$sum\": 1}, not a value of type ", TypeName(spec.type()));
+    return Mistaken({Flaw::kForm, "", "accumulator"},
+                    "needs an accumulator such as {\"$sum\": 1}, not a value of type ", TypeName(spec.type()));
   }
   const Fields operators(spec.AsDocument());
   auto first = operators.begin();
-  if (first == operators.end()) return InvalidArgument("needs an accumulator such as {\"$sum\": 1}");
+  if (first == operators.end())
+    return Mistaken({Flaw::kForm, "", "accumulator"}, "needs an accumulator such as {\"$sum\": 1}");
   const Field only = *first;
   const auto entry = std::ranges::find(kAccumulators, only.name, &AccumulatorName::name);
-  if (entry == std::end(kAccumulators)) return InvalidArgument("accumulator ", only.name, " is not supported");
+  if (only.name == "$accumulator")
+    return Invalid(ErrorKind::kJavaScript,
+                   "accumulator $accumulator is not supported; use $push and $reduce, not JavaScript");
+  if (entry == std::end(kAccumulators))
+    return Mistaken({Flaw::kUnknown, "", "accumulator"}, "accumulator ", only.name, " is not supported");
   if (++first != operators.end()) {
-    return InvalidArgument("needs one accumulator, but has ", only.name, " and ", first->name);
+    return Mistaken({Flaw::kConflict, "", "accumulator"}, "needs one accumulator, but has ", only.name, " and ",
+                    first->name);
   }
 
   Accumulator out;
   out.field = std::string(field);
   out.name = entry->name;
   out.op = entry->op;
-  if (only.value.type() == Type::kArray) return InvalidArgument(only.name, " takes one expression, not an array");
+  if (only.value.type() == Type::kArray)
+    return Mistaken({Flaw::kType, "", "accumulator"}, only.name, " takes one expression, not an array");
   if (entry->form == Form::kExpression) {
     TERRANE_ASSIGN_OR_RETURN(out.input, Expression::Parse(only.value));
   } else if (entry->form == Form::kNothing) {
@@ -140,7 +150,7 @@ absl::StatusOr<Accumulator> Accumulator::Parse(std::string_view field, ValueView
         only.value.type() == Type::kDocument && Fields(only.value.AsDocument()).begin() == std::default_sentinel;
     if (!empty) return InvalidArgument(only.name, " takes no argument; write {\"", only.name, "\": {}}");
   } else if (entry->form == Form::kInputAndMethod) {
-    TERRANE_RETURN_IF_ERROR(Annotate(ParsePercentile(only.value, &out), only.name));
+    TERRANE_RETURN_IF_ERROR(Annotate(MadeIn(only.name, ParsePercentile(only.value, &out)), only.name));
   } else {
     TERRANE_RETURN_IF_ERROR(ParseArguments(entry->form, only.value, &out));
   }

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "common/error_kind.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
@@ -177,8 +178,8 @@ absl::Status AccumulatorState::Add(const Accumulator& accumulator, const std::op
     case Operator::kMergeObjects:
       if (IsNullish(value)) break;
       if (value->type() != Type::kDocument) {
-        return InvalidArgument("field '", accumulator.field, "': $mergeObjects needs objects, but got a value of type ",
-                               TypeName(value->type()));
+        return Mistaken({Flaw::kType, "", "$mergeObjects"}, "field '", accumulator.field,
+                        "': $mergeObjects needs objects, but got a value of type ", TypeName(value->type()));
       }
       Apart<GatheredObject>().Add(value->AsDocument(), bytes);
       break;

@@ -8,10 +8,13 @@
 #include <utility>
 #include <vector>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
+#include "document/expression/expression_node.h"
 #include "query/accumulator_state.h"
 #include "query/field_path.h"
+#include "query/granularity.h"
 #include "query/options.h"
 #include "query/short_forms.h"
 #include "query/sorter.h"
@@ -32,6 +35,7 @@ struct BucketAutoPlan final : StagePlan {
   Group group;
   std::vector<int64_t> counts;  // `n` of each accumulator
   int64_t buckets = 0;
+  std::optional<Granularity> granularity;
 };
 
 // The sorter has the documents as {v: value, d: document}.
@@ -45,6 +49,7 @@ class BucketAutoStage final : public Stage {
     const absl::StatusOr<std::optional<ValueView>> value = plan_.group.id.Evaluate(&state_->evaluation);
     if (!value.ok()) return Annotate(value.status(), StrCat(step_.label, ": groupBy"));
     const ValueView key = value->value_or(ValueView());
+    if (plan_.granularity) TERRANE_RETURN_IF_ERROR(Annotate(Granularity::Check(key), step_.label));
     return sorter_.Add(state_->collation().EncodeKey(key),
                        Builder().Append("v", key).AppendDocument("d", document).Finish());
   }
@@ -53,14 +58,15 @@ class BucketAutoStage final : public Stage {
     if (!next_->wants_more()) return false;
     TERRANE_ASSIGN_OR_RETURN(const Sorter::Entry* const entry, sorter_.Next());
     if (entry == nullptr) {
-      if (size_ > 0) TERRANE_RETURN_IF_ERROR(EndBucket(last_));
+      if (size_ > 0) TERRANE_RETURN_IF_ERROR(EndBucket(plan_.granularity ? plan_.granularity->Above(last_) : last_));
       return false;
     }
     const ValueView value = *FindDirect(entry->value, "v");
     const int64_t usual = std::llround(static_cast<double>(sorter_.size()) / static_cast<double>(plan_.buckets));
     if (size_ >= std::max<int64_t>(usual, 1) && ended_ + 1 < plan_.buckets &&
-        state_->collation().Compare(value, last_) != 0)
-      TERRANE_RETURN_IF_ERROR(EndBucket(value));
+        state_->collation().Compare(value, last_) != 0) {
+      if (const std::optional<Value> boundary = BoundaryBefore(value)) TERRANE_RETURN_IF_ERROR(EndBucket(*boundary));
+    }
     if (size_++ == 0) BeginBucket(value);
     last_ = Value(value);
     TERRANE_RETURN_IF_ERROR(Annotate(Accumulate(FindDirect(entry->value, "d")->AsDocument()), step_.label));
@@ -71,8 +77,17 @@ class BucketAutoStage final : public Stage {
   bool wants_more() const override { return true; }
 
  private:
+  // Where a full bucket ends. nullopt: there is no round number up to this value, so the bucket takes it too.
+  std::optional<Value> BoundaryBefore(ValueView value) const {
+    if (!plan_.granularity) return Value(value);
+    if (document::Equal(last_, Value::Int32(0))) return plan_.granularity->Below(value);
+    Value round = plan_.granularity->Above(last_);
+    if (document::Compare(round, value) > 0) return std::nullopt;
+    return round;
+  }
+
   void BeginBucket(ValueView value) {
-    first_ = Value(value);
+    if (ended_ == 0) first_ = plan_.granularity ? plan_.granularity->Below(value) : Value(value);
     for (size_t i = 0; i < plan_.counts.size(); ++i) states_.emplace_back(plan_.group.accumulators[i], plan_.counts[i]);
   }
 
@@ -95,6 +110,7 @@ class BucketAutoStage final : public Stage {
     for (size_t i = 0; i < states_.size(); ++i) {
       bucket.Append(plan_.group.accumulators[i].field, states_[i].Result(plan_.group.accumulators[i]));
     }
+    first_ = Value(max);
     states_.clear();
     held_.Set(0);
     size_ = 0;
@@ -125,11 +141,16 @@ std::unique_ptr<Stage> BucketAutoPlan::MakeStage(const Step& step, RunState* sta
 
 ParsedStage ParseBucketAuto(ValueView operand) {
   Options options(operand, {"groupBy", "buckets", "output?", "granularity?"});
+  const std::optional<std::string_view> series = options.Text("granularity");
   TERRANE_RETURN_IF_ERROR(options.status());
-  if (options.Any("granularity")) return InvalidArgument("the option 'granularity' is not supported");
   auto plan = std::make_shared<BucketAutoPlan>();
+  if (series) {
+    TERRANE_ASSIGN_OR_RETURN(plan->granularity, Granularity::Named(*series));
+  }
   plan->buckets = options.Any("buckets")->ToInt64().value_or(0);
-  if (plan->buckets < 1) return InvalidArgument("buckets must be a whole number of at least 1");
+  if (plan->buckets < 1)
+    return Mistaken({document::expression::FlawOfNumber(options.Any("buckets")), "buckets"},
+                    "buckets must be a whole number of at least 1");
   TERRANE_ASSIGN_OR_RETURN(const Value group, GroupOfBuckets(*options.Any("groupBy"), &options));
   TERRANE_ASSIGN_OR_RETURN(plan->group, ParseGroup(group));
   for (const Accumulator& accumulator : plan->group.accumulators) {

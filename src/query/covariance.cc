@@ -50,8 +50,10 @@ void GatheredCovariance::Merge(int64_t count, ValueView mean_x, ValueView mean_y
   const Value theirs = Value::Int64(count), all = Value::Int64(count_);
   const Value pull_x = kTimes(minus(mean_x, mean_x_), theirs);
   mean_x_ = kPlus(mean_x_, kOver(pull_x, all));
-  mean_y_ = kPlus(mean_y_, kOver(kTimes(minus(mean_y, mean_y_), theirs), all));
-  products_ = kPlus(products_, kTimes(pull_x, minus(mean_y, mean_y_)));
+  const Value pull_y = kTimes(minus(mean_y, mean_y_), theirs);
+  mean_y_ = kPlus(mean_y_, kOver(pull_y, all));
+  // A mean that has overflowed would turn the sign.
+  products_ = kPlus(products_, kTimes(pull_x, IsFiniteNumber(pull_y) ? minus(mean_y, mean_y_) : pull_y));
 }
 
 Value GatheredCovariance::Result(bool of_sample) const {

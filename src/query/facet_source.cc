@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/search/meta.h"
@@ -138,9 +139,10 @@ ParsedSource ParseFacet(document::ValueView operand, int64_t now_ms) {
     TERRANE_ASSIGN_OR_RETURN(Pipeline pipeline, plan->AddPipeline(what, field.value.AsDocument(), now_ms));
     for (const Step& step : pipeline.steps()) {
       if (step.name == "$facet" || step.name == "$documents")
-        return InvalidArgument(what, " must not contain ", step.name);
+        return Mistaken({Flaw::kPlace, "", "$facet"}, what, " must not contain ", step.name);
     }
-    if (pipeline.ranked_filter() != nullptr) return InvalidArgument(what, " must not contain $text or $geoNear");
+    if (pipeline.ranked_filter() != nullptr)
+      return Mistaken({Flaw::kPlace, "", "$facet"}, what, " must not contain $text or $geoNear");
     plan->facets.emplace_back(field.name, std::move(pipeline));
   }
   if (plan->facets.empty()) return InvalidArgument("needs at least one field with an array of stages");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
@@ -49,9 +50,9 @@ absl::Status CheckPath(std::string_view what, std::string_view path) {
   size_t components = 0;
   for (size_t start = 0; start <= path.size(); ++components) {
     const size_t dot = std::min(path.find('.', start), path.size());
-    if (dot == start) return InvalidArgument(what, " '", path, "' has an empty component");
+    if (dot == start) return Mistaken(GapInPath(path), what, " '", path, "' has an empty component");
     if (path[start] == '$' && !document::IsFieldOfReference(path.substr(start, dot - start)))
-      return InvalidArgument(what, " '", path, "' has a component that begins with $");
+      return Mistaken({Flaw::kDollar, "", "path"}, what, " '", path, "' has a component that begins with $");
     start = dot + 1;
   }
   if (path.find('\0') != path.npos) return InvalidArgument(what, " holds NUL");

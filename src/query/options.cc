@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "common/error_kind.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "query/field_path.h"
 
@@ -13,7 +14,7 @@ using document::Type;
 using document::ValueView;
 
 absl::Status NeedsObject(ValueView operand) {
-  return InvalidArgument("needs an object, not a value of type ", TypeName(operand.type()));
+  return Mistaken({Flaw::kForm}, "needs an object, not a value of type ", TypeName(operand.type()));
 }
 
 Options::Options(ValueView operand, std::initializer_list<std::string_view> known) {
@@ -24,22 +25,24 @@ Options::Options(ValueView operand, std::initializer_list<std::string_view> know
   std::vector<std::string_view> seen;
   for (const document::Field& field : document::Fields(operand.AsDocument())) {
     const auto is_it = [&](std::string_view name) { return name.substr(0, name.find('?')) == field.name; };
-    if (std::ranges::none_of(known, is_it)) status_ = InvalidArgument("has no option '", field.name, "'");
+    if (std::ranges::none_of(known, is_it)) status_ = Mistaken({Flaw::kUnknown}, "has no option '", field.name, "'");
     if (std::ranges::any_of(seen, is_it)) status_ = InvalidArgument("has the option '", field.name, "' twice");
     if (!status_.ok()) return;
     seen.push_back(field.name);
   }
   bson_ = operand.AsDocument();
   for (const std::string_view name : known) {
-    if (!name.ends_with('?') && !Any(name)) status_.Update(InvalidArgument("lacks the option '", name, "'"));
+    if (!name.ends_with('?') && !Any(name))
+      status_.Update(Mistaken({Flaw::kMissing, std::string(name)}, "lacks the option '", name, "'"));
   }
 }
 
 std::optional<ValueView> Options::OfType(std::string_view name, Type type) {
   const std::optional<ValueView> value = Any(name);
   if (!value || value->type() == type) return value;
-  status_.Update(
-      Invalid(ErrorKind::kWrongType, name, " must be of type ", TypeName(type), ", not ", TypeName(value->type())));
+  status_.Update(WithMistake(
+      Invalid(ErrorKind::kWrongType, name, " must be of type ", TypeName(type), ", not ", TypeName(value->type())),
+      {Flaw::kType, std::string(name)}));
   return std::nullopt;
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/update.h"
@@ -20,11 +21,13 @@ using document::ValueView;
 constexpr size_t kMostMergeFields = 32;  // of an index
 
 absl::Status ParseOn(ValueView on, Output* output) {
-  const auto add = [output](ValueView path) {
-    if (path.type() != Type::kString) return InvalidArgument("on must be a path or an array of paths");
+  const auto add = [output, on](ValueView path) {
+    if (path.type() != Type::kString)
+      return Mistaken({Flaw::kType, on.type() == Type::kArray ? "element" : "on"},
+                      "on must be a path or an array of paths");
     if (output->on.size() == kMostMergeFields) return InvalidArgument("on has more than ", kMostMergeFields, " paths");
     if (std::ranges::find(output->on, path.AsString()) != output->on.end())
-      return InvalidArgument("on has '", path.AsString(), "' twice");
+      return Mistaken({Flaw::kConflict, "on"}, "on has '", path.AsString(), "' twice");
     return CheckPath("on", output->on.emplace_back(path.AsString()));
   };
   if (on.type() != Type::kArray) return add(on);
@@ -40,7 +43,7 @@ absl::Status ParseUpdateStages(std::string_view stages, std::optional<std::strin
     if (field.name != "new") {
       variables.AppendElement(field.element);
     } else if (!Equal(field.value, root)) {
-      return InvalidArgument("let: the variable 'new' can only be \"$$ROOT\"");
+      return Mistaken({Flaw::kValue, "let"}, "let: the variable 'new' can only be \"$$ROOT\"");
     }
   }
   TERRANE_ASSIGN_OR_RETURN(output->let, Let::Parse(variables.Finish()));
@@ -69,9 +72,10 @@ absl::Status ParseMergeOptions(ValueView operand, Output* output) {
   if (matched && matched->type() == Type::kArray) {
     TERRANE_RETURN_IF_ERROR(ParseUpdateStages(matched->AsDocument(), let, output));
   } else if (matched && !ReadChoice(*matched, kMatched, &output->when_matched)) {
-    return InvalidArgument("whenMatched must be merge, replace, keepExisting, fail or an array of stages");
+    return Mistaken({matched->type() == Type::kString ? Flaw::kValue : Flaw::kType, "whenMatched"},
+                    "whenMatched must be merge, replace, keepExisting, fail or an array of stages");
   } else if (let) {
-    return InvalidArgument("has the option 'let', which needs an array of stages in whenMatched");
+    return Mistaken({Flaw::kConflict, "let"}, "has the option 'let', which needs an array of stages in whenMatched");
   }
   const std::optional<ValueView> not_matched = options.Any("whenNotMatched");
   if (not_matched && !ReadChoice(*not_matched, kNotMatched, &output->when_not_matched))
@@ -79,7 +83,8 @@ absl::Status ParseMergeOptions(ValueView operand, Output* output) {
   const bool changes_matches =
       output->when_matched != Output::Matched::kKeepExisting && output->when_matched != Output::Matched::kFail;
   if (changes_matches || output->when_not_matched == Output::NotMatched::kInsert) return absl::OkStatus();
-  return InvalidArgument("whenNotMatched must be insert if whenMatched is keepExisting or fail");
+  return Mistaken({Flaw::kConflict, "whenNotMatched"},
+                  "whenNotMatched must be insert if whenMatched is keepExisting or fail");
 }
 
 }  // namespace

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/search/ranked_filter.h"
@@ -194,7 +195,7 @@ absl::StatusOr<Pipeline> Pipeline::Parse(std::string_view bson, int64_t now_ms) 
     std::optional<document::Collation> collation;
     for (const Field& stage : Fields(bson)) {
       if (!steps.empty() && steps.back().As<std::shared_ptr<const Output>>() != nullptr)
-        return InvalidArgument(steps.back().label, ": must be the last stage");
+        return Mistaken({Flaw::kPlace, "", "output"}, steps.back().label, ": must be the last stage");
       if (const std::optional<ValueView> spec = CollationIn(stage.value); spec && !collation) {
         TERRANE_ASSIGN_OR_RETURN(collation, document::Collation::Parse(*spec));
         continue;

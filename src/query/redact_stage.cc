@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/bytes.h"
 #include "query/stage.h"
@@ -40,7 +41,7 @@ class RedactStage final : public Stage {
     for (const Value* decision : {&keep_, &prune_, &descend_}) {
       if (result && Equal(*result, *decision)) return decision;
     }
-    return InvalidArgument("the expression must give $$KEEP, $$PRUNE or $$DESCEND");
+    return Mistaken({Flaw::kValue, "", "$redact"}, "the expression must give $$KEEP, $$PRUNE or $$DESCEND");
   }
 
   // Appends what stays of the value. False: nothing does.

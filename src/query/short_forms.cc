@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "document/expression/expression.h"
@@ -33,11 +34,18 @@ bool IsComputed(ValueView operand) {
   return first != std::default_sentinel && first->name.starts_with('$');
 }
 
+Flaw FlawOfName(ValueView name) {
+  if (name.type() != Type::kString) return Flaw::kType;
+  if (name.AsString().empty()) return Flaw::kEmpty;
+  if (name.AsString().starts_with('$')) return Flaw::kDollar;
+  return name.AsString().find('.') != std::string_view::npos ? Flaw::kDot : Flaw::kValue;
+}
+
 absl::StatusOr<WrittenStages> LongCount(ValueView operand) {
   const std::string_view name = operand.type() == Type::kString ? operand.AsString() : "";
   const bool valid =
       !name.empty() && name[0] != '$' && name != "_id" && name.find_first_of(std::string_view(".\0", 2)) == name.npos;
-  if (!valid) return InvalidArgument("needs the name of a field, without $ and dots, and not '_id'");
+  if (!valid) return Mistaken({FlawOfName(operand)}, "needs the name of a field, without $ and dots, and not '_id'");
   return WrittenStages{{"$group", ObjectOf(Builder().AppendNull("_id").Append(name, Builder().Append("$sum", 1)))},
                        {"$project", ObjectOf(Builder().Append("_id", 0))}};
 }
@@ -53,7 +61,9 @@ absl::StatusOr<WrittenStages> LongSample(ValueView operand) {
   const Options options(operand, {"size"});
   TERRANE_RETURN_IF_ERROR(options.status());
   const int64_t size = options.Any("size")->ToInt64().value_or(0);
-  if (size < 1) return InvalidArgument("size must be a whole number of at least 1");
+  if (size < 1)
+    return Mistaken({options.Any("size")->IsNumber() ? Flaw::kValue : Flaw::kType, "size"},
+                    "size must be a whole number of at least 1");
   const Builder numbered = Builder().Append("r", Builder().Append("$rand", Builder())).Append("d", "$$ROOT");
   return WrittenStages{{"$replaceWith", ObjectOf(numbered)},
                        {"$sort", ObjectOf(Builder().Append("r", 1))},
@@ -76,10 +86,12 @@ absl::StatusOr<std::vector<Value>> ParseBoundaries(std::string_view array) {
     TERRANE_ASSIGN_OR_RETURN(Value bound, BucketConstant("boundaries", element.value));
     if (!bounds.empty() &&
         (TypeRank(bound.type()) != TypeRank(bounds.back().type()) || Compare(bounds.back(), bound) >= 0))
-      return InvalidArgument("boundaries must have one type, and ascend; element ", element.name, " does not");
+      return Mistaken(
+          {TypeRank(bound.type()) == TypeRank(bounds.back().type()) ? Flaw::kValue : Flaw::kConflict, "boundaries"},
+          "boundaries must have one type, and ascend; element ", element.name, " does not");
     bounds.push_back(std::move(bound));
   }
-  if (bounds.size() < 2) return InvalidArgument("needs at least two boundaries");
+  if (bounds.size() < 2) return Mistaken({Flaw::kCount, "boundaries"}, "needs at least two boundaries");
   return bounds;
 }
 
@@ -115,7 +127,8 @@ absl::StatusOr<WrittenStages> LongBucket(ValueView operand) {
   if (const std::optional<ValueView> spec = options.Any("default")) {
     TERRANE_ASSIGN_OR_RETURN(const Value other, BucketConstant("default", *spec));
     if (Compare(other, bounds.front()) >= 0 && Compare(other, bounds.back()) < 0)
-      return InvalidArgument("default must be less than the first boundary, or not less than the last");
+      return Mistaken({Flaw::kValue, "default"},
+                      "default must be less than the first boundary, or not less than the last");
     choice.Append("default", LiteralOf(other));
   }
   const Builder let = Builder()
@@ -177,7 +190,8 @@ absl::StatusOr<Value> GroupOfBuckets(ValueView id, Options* options) {
   const std::optional<std::string_view> output = options->Object("output");
   TERRANE_RETURN_IF_ERROR(options->status());
   if (!IsComputed(*options->Any("groupBy")))
-    return InvalidArgument("groupBy must be a path such as \"$total\", or an object with an operator");
+    return Mistaken({Flaw::kType, "groupBy"},
+                    "groupBy must be a path such as \"$total\", or an object with an operator");
   Builder group = Builder().Append("_id", id);
   if (!output) group.Append("count", Builder().Append("$sum", 1));
   for (const Field& field : Fields(output.value_or(""))) group.AppendElement(field.element);

@@ -5,6 +5,7 @@
 #include <span>
 #include <utility>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/projection/shared_document.h"
 #include "query/run.h"
@@ -168,7 +169,8 @@ std::unique_ptr<Source> OpenPipeline(const Pipeline& pipeline, const std::string
 absl::StatusOr<Pipeline> SourcePlan::AddPipeline(std::string_view what, std::string_view bson, int64_t now_ms) {
   absl::StatusOr<Pipeline> pipeline = Pipeline::Parse(bson, now_ms);
   if (!pipeline.ok()) return Annotate(pipeline.status(), what);
-  if (pipeline->output() != nullptr) return InvalidArgument(what, " must not contain ", pipeline->steps().back().name);
+  if (pipeline->output() != nullptr)
+    return Mistaken({Flaw::kPlace}, what, " must not contain ", pipeline->steps().back().name);
   if (!pipeline->collation().is_simple()) return InvalidArgument(what, " must not contain $collation");
   for (std::string& name : pipeline->OtherCollections()) collections.push_back(std::move(name));
   return pipeline;

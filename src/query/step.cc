@@ -5,10 +5,12 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/builder.h"
 #include "query/field_path.h"
 #include "query/options.h"
+#include "query/search_stages.h"
 #include "query/short_forms.h"
 #include "query/source.h"
 #include "query/stage.h"
@@ -31,7 +33,7 @@ constexpr std::string_view kStages[] = {
 absl::StatusOr<int64_t> ParseCount(ValueView operand, int64_t least) {
   const std::optional<int64_t> count = operand.ToInt64();
   if (count && *count >= least) return *count;
-  return InvalidArgument("needs a whole number of at least ", least);
+  return Mistaken({count == 0 ? Flaw::kEmpty : Flaw::kValue}, "needs a whole number of at least ", least);
 }
 
 absl::StatusOr<Unwind> ParseUnwind(ValueView operand) {
@@ -43,21 +45,25 @@ absl::StatusOr<Unwind> ParseUnwind(ValueView operand) {
       if (field.name == "path") {
         path = field.value;
       } else if (field.name == "includeArrayIndex") {
-        if (field.value.type() != Type::kString) return InvalidArgument("includeArrayIndex must be a string");
+        if (field.value.type() != Type::kString)
+          return Mistaken({Flaw::kType, "includeArrayIndex"}, "includeArrayIndex must be a string");
         unwind.index_field = std::string(field.value.AsString());
         TERRANE_RETURN_IF_ERROR(CheckPath("includeArrayIndex", unwind.index_field));
         if (unwind.index_field.starts_with('$')) return InvalidArgument("includeArrayIndex must not begin with $");
       } else if (field.name == "preserveNullAndEmptyArrays") {
-        if (field.value.type() != Type::kBool) return InvalidArgument("preserveNullAndEmptyArrays must be a boolean");
+        if (field.value.type() != Type::kBool)
+          return Mistaken({Flaw::kType, "preserveNullAndEmptyArrays"}, "preserveNullAndEmptyArrays must be a boolean");
         unwind.keeps_empty = field.value.AsBool();
       } else {
-        return InvalidArgument("has no option '", field.name, "'");
+        return Mistaken({Flaw::kUnknown}, "has no option '", field.name, "'");
       }
     }
-    if (!path) return InvalidArgument("lacks the option 'path'");
+    if (!path) return Mistaken({Flaw::kMissing, "path"}, "lacks the option 'path'");
   }
   if (path->type() != Type::kString || !path->AsString().starts_with('$')) {
-    return InvalidArgument("needs a path that begins with $, such as \"$items\"");
+    const Flaw of_type = operand.type() == Type::kDocument ? Flaw::kType : Flaw::kForm;
+    return Mistaken({path->type() == Type::kString ? Flaw::kValue : of_type, "path"},
+                    "needs a path that begins with $, such as \"$items\"");
   }
   unwind.path = std::string(path->AsString().substr(1));
   TERRANE_RETURN_IF_ERROR(CheckPath("path", unwind.path));
@@ -151,7 +157,8 @@ absl::StatusOr<Group> ParseGroup(ValueView operand) {
       continue;
     }
     if (field.name.empty() || field.name[0] == '$' || field.name.find('.') != field.name.npos) {
-      return InvalidArgument("field '", field.name, "': a name must not be empty, begin with $ or contain a dot");
+      return Mistaken({field.name.starts_with('$') ? Flaw::kDollar : Flaw::kDot, "", "$group"}, "field '", field.name,
+                      "': a name must not be empty, begin with $ or contain a dot");
     }
     absl::StatusOr<Accumulator> accumulator = Accumulator::Parse(field.name, field.value);
     if (!accumulator.ok()) return Annotate(accumulator.status(), StrCat("field '", field.name, "'"));
@@ -161,7 +168,8 @@ absl::StatusOr<Group> ParseGroup(ValueView operand) {
     last_spec = field.value;
   }
   if (!id)
-    return InvalidArgument("lacks the field '_id', which names the groups; null makes one group of all documents");
+    return Mistaken({Flaw::kMissing, "_id"},
+                    "lacks the field '_id', which names the groups; null makes one group of all documents");
   return Group{.id = *std::move(id), .accumulators = std::move(accumulators)};
 }
 
@@ -200,7 +208,7 @@ absl::StatusOr<Step> Step::Parse(std::string label, std::string_view name, Value
   step.label = std::move(label);
   step.name = std::string(name);
   step.operand = Value(operand);
-  TERRANE_RETURN_IF_ERROR(Annotate(ParsePlan(name, operand, now_ms, &step), step.label));
+  TERRANE_RETURN_IF_ERROR(Annotate(MadeIn(name, ParsePlan(name, operand, now_ms, &step)), step.label));
   return step;
 }
 
@@ -213,13 +221,16 @@ absl::Status ParseStage(int64_t number, ValueView stage, int64_t now_ms, std::ve
   }
   const Field only = *first;
   if (++first != fields.end()) {
-    return InvalidArgument(place, " must have one field, but has '", only.name, "' and '", first->name, "'");
+    return Mistaken({Flaw::kConflict, "", "stage"}, place, " must have one field, but has '", only.name, "' and '",
+                    first->name, "'");
   }
   const std::string label = StrCat(place, ", ", only.name);
+  TERRANE_RETURN_IF_ERROR(Annotate(RefuseSearchStage(only.name), label));
   if (std::ranges::find(kStages, only.name) == std::end(kStages)) return InvalidArgument(label, ": is not supported");
-  if (only.name == "$documents" && number != 1) return InvalidArgument(label, ": must be the first stage");
+  if (only.name == "$documents" && number != 1)
+    return Mistaken({Flaw::kPlace, "", "$documents"}, label, ": must be the first stage");
   const absl::StatusOr<std::vector<WrittenStage>> parts = LongForm(only.name, only.value);
-  if (!parts.ok()) return Annotate(parts.status(), label);
+  if (!parts.ok()) return Annotate(MadeIn(only.name, parts.status()), label);
   for (const WrittenStage& part : *parts) {
     TERRANE_ASSIGN_OR_RETURN(Step step, Step::Parse(label, part.name, part.operand, now_ms));
     if (const StagePlan* plan = step.stage(); plan != nullptr && !plan->input_order.parts().empty()) {

@@ -3,6 +3,7 @@
 #include <grpcpp/support/status.h>
 
 #include "common/error_kind.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "common/utf8.h"
 #include "frames/errors.h"
@@ -65,7 +66,7 @@ absl::string_view DetailUrl() {
 
 absl::Status WithDetail(absl::Status status, const v1::ErrorDetail& detail) {
   if (!status.ok()) status.SetPayload(DetailUrl(), absl::Cord(detail.SerializeAsString()));
-  return WithKind(std::move(status), static_cast<ErrorKind>(detail.kind()));
+  return WithKind(WithEncodedMistake(std::move(status), detail.mistake()), static_cast<ErrorKind>(detail.kind()));
 }
 
 absl::Status WithReason(absl::Status status, v1::ErrorDetail::Reason reason) {
@@ -77,9 +78,12 @@ absl::Status WithReason(absl::Status status, v1::ErrorDetail::Reason reason) {
 std::optional<v1::ErrorDetail> DetailOf(const absl::Status& status) {
   auto payload = status.GetPayload(DetailUrl());
   const ErrorKind kind = ErrorKindOf(status);
+  std::string mistake = EncodedMistakeOf(status);
   v1::ErrorDetail detail;
-  if (payload ? !detail.ParseFromString(std::string(*payload)) : kind == ErrorKind::kNone) return std::nullopt;
+  if (payload ? !detail.ParseFromString(std::string(*payload)) : kind == ErrorKind::kNone && mistake.empty())
+    return std::nullopt;
   detail.set_kind(static_cast<uint32_t>(kind));
+  detail.set_mistake(std::move(mistake));
   return detail;
 }
 

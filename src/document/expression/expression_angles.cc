@@ -27,11 +27,11 @@ Result OfAngle(const Call& call, const AngleDomain& domain, Function function) {
   bool is_decimal = false;
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (!value->IsNumber()) return call.Wrong("needs a number, not a value of type ", TypeText(value));
+    if (!value->IsNumber()) return call.Needs("a number", value);
     is_decimal = is_decimal || value->type() == Type::kDecimal128;
   }
   const double x = ToDouble(*call[0]);
-  if (x < domain.least || x > domain.greatest) return call.Wrong("needs ", domain.text);
+  if (x < domain.least || x > domain.greatest) return call.Flawed(Flaw::kValue, {}, "needs ", domain.text);
   const double result = function(x);
   return is_decimal ? call.Decimal(ToDecimal(Value::Double(result))) : call.Double(result);
 }

@@ -11,8 +11,6 @@
 namespace terrane::document::expression {
 namespace {
 
-constexpr std::string_view kNeedsNumbers = "needs numbers, not a value of type ";
-
 bool IsDate(const Operand& value) {
   return value && value->type() == Type::kDate;
 }
@@ -25,7 +23,7 @@ bool AnyOfType(const Call& call, Type type) {
 std::optional<Result> UnlessNumbers(const Call& call) {
   if (IsNumber(call[0]) && IsNumber(call[1])) return std::nullopt;
   if (IsNullish(call[0]) || IsNullish(call[1])) return Call::Null();
-  return WithKind(call.Wrong(kNeedsNumbers, TypeText(IsNumber(call[0]) ? call[1] : call[0])), ErrorKind::kWrongType);
+  return WithKind(call.Needs("numbers", IsNumber(call[0]) ? call[1] : call[0]), ErrorKind::kWrongType);
 }
 
 Result SubtractFromDate(const Call& call) {
@@ -74,10 +72,9 @@ Result AddAll(const Call& call) {
     } else if (value->IsNumber()) {
       sum.Add(*value);
     } else if (!IsDate(value)) {
-      return WithKind(call.Wrong("needs numbers and dates, not a value of type ", TypeText(value)),
-                      ErrorKind::kWrongType);
+      return WithKind(call.Needs("numbers and dates", value), ErrorKind::kWrongType);
     } else if (has_date) {
-      return call.Wrong("can add only one date");
+      return call.Flawed(Flaw::kConflict, {}, "can add only one date");
     } else {
       has_date = true;
       sum.Add(Value::Int64(value->AsDateMs()));
@@ -110,7 +107,7 @@ Result MultiplyAll(const Call& call) {
   bool is_long = false;
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (!value->IsNumber()) return WithKind(call.Wrong(kNeedsNumbers, TypeText(value)), ErrorKind::kWrongType);
+    if (!value->IsNumber()) return WithKind(call.Needs("numbers", value), ErrorKind::kWrongType);
     if (decimal || value->type() == Type::kDecimal128) {
       if (!decimal) decimal = ToDecimal(is_double ? Value::Double(number) : Value::Int64(whole));
       decimal = Multiply(*decimal, ToDecimal(*value));
@@ -129,11 +126,11 @@ Result DivideTwo(const Call& call) {
   if (std::optional<Result> other = UnlessNumbers(call)) return *std::move(other);
   if (AnyOfType(call, Type::kDecimal128)) {
     const Decimal128 divisor = ToDecimal(*call[1]);
-    if (IsZero(divisor)) return call.Wrong("cannot divide by 0");
+    if (IsZero(divisor)) return call.Flawed(Flaw::kValue, {}, "cannot divide by 0");
     return call.Decimal(Divide(ToDecimal(*call[0]), divisor));
   }
   const double divisor = ToDouble(*call[1]);
-  if (divisor == 0) return call.Wrong("cannot divide by 0");
+  if (divisor == 0) return call.Flawed(Flaw::kValue, {}, "cannot divide by 0");
   return call.Double(ToDouble(*call[0]) / divisor);
 }
 
@@ -141,11 +138,11 @@ Result Mod(const Call& call) {
   if (std::optional<Result> other = UnlessNumbers(call)) return *std::move(other);
   if (AnyOfType(call, Type::kDecimal128)) {
     const Decimal128 divisor = ToDecimal(*call[1]);
-    if (IsZero(divisor)) return call.Wrong("cannot divide by 0");
+    if (IsZero(divisor)) return call.Flawed(Flaw::kValue, {}, "cannot divide by 0");
     return call.Decimal(Remainder(ToDecimal(*call[0]), divisor));
   }
   const double divisor = ToDouble(*call[1]);
-  if (divisor == 0) return call.Wrong("cannot divide by 0");
+  if (divisor == 0) return call.Flawed(Flaw::kValue, {}, "cannot divide by 0");
   if (AnyOfType(call, Type::kDouble)) return call.Double(std::fmod(ToDouble(*call[0]), divisor));
   const int64_t whole = call[1]->AsInt64();
   const int64_t rest = whole == -1 ? 0 : call[0]->AsInt64() % whole;  // INT64_MIN % -1 overflows

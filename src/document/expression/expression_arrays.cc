@@ -22,21 +22,23 @@ std::vector<ValueView> ElementsOf(ValueView array) {
 // nullopt: the operand is an array. Otherwise the result: null or an error.
 std::optional<Result> UnlessArray(const Call& call, size_t i) {
   if (IsNullish(call[i])) return Call::Null();
-  if (!IsArray(call[i])) return call.Wrong("needs an array, not a value of type ", TypeText(call[i]));
+  if (!IsArray(call[i])) return call.Needs("an array", call[i]);
   return std::nullopt;
 }
 
 // For operators that also refuse null.
 absl::Status NeedArray(const Call& call, const Operand& value) {
   if (IsArray(value)) return absl::OkStatus();
-  return call.Wrong("needs an array, not a value of type ", TypeText(value));
+  return call.Needs("an array", value);
 }
 
 absl::StatusOr<int64_t> WholeNumber(const Call& call, const Operand& value, std::string_view what) {
   const std::optional<int64_t> number = value ? WholeValueOf(*value) : std::nullopt;
   const bool fits =
       number && *number >= std::numeric_limits<int32_t>::min() && *number <= std::numeric_limits<int32_t>::max();
-  if (!fits) return call.Wrong("needs a whole number of 32 bits as ", what);
+  if (!fits)
+    return call.Flawed(IsNumber(value) ? Flaw::kNotWhole : Flaw::kType, value, "needs a whole number of 32 bits as ",
+                       what);
   return *number;
 }
 
@@ -72,7 +74,7 @@ Result ElementAt(const Call& call, int64_t index) {
 // For the operators with {n: .., input: ..}. Returns n.
 absl::StatusOr<int64_t> ReadSome(const Call& call) {
   const std::optional<int64_t> n = call[0] ? WholeValueOf(*call[0]) : std::nullopt;
-  if (!n || *n < 1) return call.Wrong("needs a whole number from 1 on as n");
+  if (!n || *n < 1) return call.Flawed(FlawOfNumber(call[0]), call[0], "needs a whole number from 1 on as n");
   TERRANE_RETURN_IF_ERROR(NeedArray(call, call[1]));
   return *n;
 }
@@ -100,7 +102,8 @@ struct SortField {
 
 absl::StatusOr<bool> IsDescending(const Call& call, const Operand& direction) {
   const int64_t number = direction ? direction->ToInt64().value_or(0) : 0;
-  if (number != 1 && number != -1) return call.Wrong("needs 1 or -1 as a direction in sortBy");
+  if (number != 1 && number != -1)
+    return call.Flawed(FlawOfNumber(direction), direction, "needs 1 or -1 as a direction in sortBy");
   return number == -1;
 }
 
@@ -194,7 +197,7 @@ Result Slice(const Call& call) {
   // With two operands, the second one is the count: the first ones, or the last ones if it is negative.
   if (call.size() == 2) return first < 0 ? WriteSlice(call, array, begin, -first) : WriteSlice(call, array, 0, first);
   TERRANE_ASSIGN_OR_RETURN(const int64_t count, WholeNumber(call, call[2], "the count"));
-  if (count < 1) return call.Wrong("needs a positive count after the start");
+  if (count < 1) return call.Flawed(Flaw::kValue, {}, "needs a positive count after the start");
   return WriteSlice(call, array, begin, count);
 }
 
@@ -212,7 +215,7 @@ Result Range(const Call& call) {
   if (call.size() > 2) {
     TERRANE_ASSIGN_OR_RETURN(step, WholeNumber(call, call[2], "the step"));
   }
-  if (step == 0) return call.Wrong("needs a step other than 0");
+  if (step == 0) return call.Flawed(Flaw::kValue, {}, "needs a step other than 0");
   constexpr int64_t kLeastBytesOfInt = 7;
   if ((end - at) / step * kLeastBytesOfInt > static_cast<int64_t>(call.room())) return call.TooLarge();
   ContainerWriter out(call, Type::kArray);
@@ -233,7 +236,7 @@ Result IndexOfArray(const Call& call) {
   if (call.size() > 3) {
     TERRANE_ASSIGN_OR_RETURN(end, WholeNumber(call, call[3], "the end"));
   }
-  if (begin < 0 || end < 0) return call.Wrong("needs a start and an end from 0 on");
+  if (begin < 0 || end < 0) return call.Flawed(Flaw::kValue, {}, "needs a start and an end from 0 on");
   return call.IntOrLong(IndexIn(call, *call[0], call[1], begin, end));
 }
 
@@ -241,7 +244,7 @@ Result Zip(const Call& call) {
   if (std::optional<Result> other = UnlessArray(call, 0)) return *std::move(other);
   const bool longest = call.Has(1) && IsTrue(call[1]);
   if (call.Has(1) && (!call[1] || call[1]->type() != Type::kBool)) {
-    return call.Wrong("needs true or false as useLongestLength");
+    return call.Flawed(Flaw::kType, call[1], "needs true or false as useLongestLength");
   }
   std::vector<std::vector<ValueView>> inputs;
   size_t rows = 0;
@@ -251,13 +254,13 @@ Result Zip(const Call& call) {
     const size_t size = inputs.emplace_back(ElementsOf(input.value)).size();
     rows = inputs.size() == 1 ? size : longest ? std::max(rows, size) : std::min(rows, size);
   }
-  if (inputs.empty()) return call.Wrong("needs at least one array in inputs");
+  if (inputs.empty()) return call.Flawed(Flaw::kValue, call[0], "needs at least one array in inputs");
   std::vector<ValueView> defaults(inputs.size());
   if (!IsNullish(call[2])) {
-    if (!longest) return call.Wrong("takes defaults only with useLongestLength");
+    if (!longest) return call.Flawed(Flaw::kConflict, {}, "takes defaults only with useLongestLength");
     TERRANE_RETURN_IF_ERROR(NeedArray(call, call[2]));
     defaults = ElementsOf(*call[2]);
-    if (defaults.size() != inputs.size()) return call.Wrong("needs as many defaults as inputs");
+    if (defaults.size() != inputs.size()) return call.Flawed(Flaw::kValue, call[2], "needs as many defaults as inputs");
   }
   ContainerWriter out(call, Type::kArray);
   for (size_t row = 0; row < rows && out.ok(); ++row) {

@@ -13,8 +13,7 @@ Result CombineBits(const Call& call, int64_t bits, Combine combine) {
   bool is_long = false;
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (value->type() != Type::kInt32 && value->type() != Type::kInt64)
-      return call.Wrong("needs an int or a long, not a value of type ", TypeText(value));
+    if (value->type() != Type::kInt32 && value->type() != Type::kInt64) return call.Needs("an int or a long", value);
     is_long = is_long || value->type() == Type::kInt64;
     bits = combine(bits, value->AsInt64());
   }
@@ -23,8 +22,7 @@ Result CombineBits(const Call& call, int64_t bits, Combine combine) {
 
 Result HalfOfTimestamp(const Call& call, int shift) {
   if (IsNullish(call[0])) return Call::Null();
-  if (call[0]->type() != Type::kTimestamp)
-    return call.Wrong("needs a timestamp, not a value of type ", TypeText(call[0]));
+  if (call[0]->type() != Type::kTimestamp) return call.Needs("a timestamp", call[0]);
   return call.Int64(static_cast<uint32_t>(call[0]->AsTimestamp() >> shift));
 }
 

@@ -35,6 +35,24 @@ std::string_view TypeText(const Operand& value) {
   return value ? TypeName(value->type()) : "missing";
 }
 
+Flaw FlawOfNumber(const Operand& value) {
+  if (!IsNumber(value)) return Flaw::kType;
+  return value->ToInt64() ? Flaw::kValue : Flaw::kNotWhole;
+}
+
+Mistake Call::MistakeIn(const Operand& value, Flaw flaw) const {
+  if (node_.op == nullptr) return {flaw};
+  Mistake mistake{flaw, "", std::string(node_.op->name)};
+  for (size_t i = 0; i < size(); ++i) {
+    if (&operands_[i] == &value) mistake.operand = NameOfOperand(*node_.op, i);
+  }
+  return mistake;
+}
+
+absl::Status Call::Needs(std::string_view what, const Operand& value) const {
+  return Flawed(Flaw::kType, value, "needs ", what, ", not a value of type ", TypeText(value));
+}
+
 std::string Call::Subject() const {
   return node_.op != nullptr ? StrCat("expression operator ", node_.op->name) : "expression";
 }

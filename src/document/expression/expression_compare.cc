@@ -61,7 +61,7 @@ absl::StatusOr<const ExpressionNode*> ChooseBranch(const ExpressionNode& node, E
     if (IsTrue(condition)) return node.operands[i + 1].get();
   }
   if (i < node.operands.size()) return node.operands[i].get();
-  return Call(node, evaluation).Wrong("has no branch for this document and no default");
+  return Call(node, evaluation).Flawed(Flaw::kValue, {}, "has no branch for this document and no default");
 }
 
 Result Cond(const ExpressionNode& node, Evaluation* evaluation) {
@@ -74,8 +74,9 @@ absl::StatusOr<NodePtr> ParseSwitch(NodeParser& parser, const Operator& op, Valu
   NodePtr node = NodeParser::Make(Cond, &op);
   TERRANE_ASSIGN_OR_RETURN(const auto specs, parser.Named(op, operand));
   if (specs[0]->type() != Type::kArray) {
-    return InvalidArgument("expression operator $switch needs an array of branches, not a value of type ",
-                           TypeName(specs[0]->type()));
+    return Mistaken({Flaw::kType, "branches", "$switch"},
+                    "expression operator $switch needs an array of branches, not a value of type ",
+                    TypeName(specs[0]->type()));
   }
   for (const Field& element : Fields(specs[0]->AsDocument())) {
     TERRANE_ASSIGN_OR_RETURN(const auto branch, parser.Named(kBranch, element.value));
@@ -84,7 +85,8 @@ absl::StatusOr<NodePtr> ParseSwitch(NodeParser& parser, const Operator& op, Valu
       node->operands.push_back(std::move(child));
     }
   }
-  if (node->operands.empty()) return InvalidArgument("expression operator $switch needs at least one branch");
+  if (node->operands.empty())
+    return Mistaken({Flaw::kMissing, "branches", "$switch"}, "expression operator $switch needs at least one branch");
   if (specs[1]) {
     TERRANE_ASSIGN_OR_RETURN(NodePtr child, parser.Parse(*specs[1]));
     node->operands.push_back(std::move(child));

@@ -21,12 +21,14 @@ constexpr int64_t kMostUnits = 200'000'000'000;
 absl::StatusOr<Unit> ReadUnit(const Call& call, const Operand& value) {
   const auto unit = IsString(value) ? std::ranges::find(kUnits, value->AsString()) : kUnits.end();
   if (unit != kUnits.end()) return static_cast<Unit>(unit - kUnits.begin());
-  return WithKind(call.Wrong("needs a unit from millisecond to year, such as \"day\""), ErrorKind::kBadSyntax);
+  return WithKind(call.Flawed(IsString(value) ? Flaw::kValue : Flaw::kType, value,
+                              "needs a unit from millisecond to year, such as \"day\""),
+                  ErrorKind::kBadSyntax);
 }
 
 absl::StatusOr<int64_t> ReadDate(const Call& call, const Operand& value) {
   const std::optional<int64_t> ms = AsDate(value);
-  if (!ms) return call.Wrong("needs a date, not a value of type ", TypeText(value));
+  if (!ms) return call.Needs("a date", value);
   return *ms;
 }
 
@@ -40,7 +42,9 @@ absl::StatusOr<int> ReadFirstWeekday(const Call& call, size_t i) {
                          [](char c) { return c >= 'A' && c <= 'Z' ? static_cast<char>(c | 0x20) : c; });
   const auto day = std::ranges::find_if(
       kDays, [&name](std::string_view whole) { return name == whole || name == whole.substr(0, 3); });
-  if (day == kDays.end()) return call.Wrong("needs a day such as \"monday\" as startOfWeek");
+  if (day == kDays.end())
+    return call.Flawed(IsString(call[i]) ? Flaw::kValue : Flaw::kType, call[i],
+                       "needs a day such as \"monday\" as startOfWeek");
   return static_cast<int>(day - kDays.begin());
 }
 
@@ -124,7 +128,7 @@ Result AddAmount(const Call& call, bool subtract) {
   TERRANE_ASSIGN_OR_RETURN(const int64_t ms, ReadDate(call, call[0]));
   TERRANE_ASSIGN_OR_RETURN(const Unit unit, ReadUnit(call, call[1]));
   const std::optional<int64_t> amount = call[2]->ToInt64();
-  if (!amount) return call.Wrong("needs a whole number as amount");
+  if (!amount) return call.Flawed(FlawOfNumber(call[2]), call[2], "needs a whole number as amount");
   const bool fits = !subtract || *amount != std::numeric_limits<int64_t>::min();
   const std::optional<int64_t> sum = fits ? AddToDate(ms, unit, subtract ? -*amount : *amount, *zone) : std::nullopt;
   return sum ? call.Date(*sum) : call.Wrong("leaves the range of dates");
@@ -175,7 +179,8 @@ Result DateTrunc(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const Unit unit, ReadUnit(call, call[1]));
   TERRANE_ASSIGN_OR_RETURN(const int first_weekday, ReadFirstWeekday(call, 4));
   const int64_t size = call.Has(2) ? call[2]->ToInt64().value_or(0) : 1;
-  if (size < 1 || size > kMostUnits) return call.Wrong("needs a whole number from 1 to ", kMostUnits, " as binSize");
+  if (size < 1 || size > kMostUnits)
+    return call.Flawed(FlawOfNumber(call[2]), call[2], "needs a whole number from 1 to ", kMostUnits, " as binSize");
   std::optional<int64_t> begin;
   if (unit > Unit::kHour) {
     const int64_t index = IndexOf(unit, absl::CivilDay(ToLocal(ms, *zone).second), first_weekday);

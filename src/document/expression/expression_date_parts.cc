@@ -17,7 +17,7 @@ absl::StatusOr<std::optional<LocalDate>> DateAndZone(const Call& call, size_t zo
   TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> found, ZoneOf(call, zone));
   if (IsNullish(call[0]) || !found) return std::nullopt;
   const std::optional<int64_t> ms = AsDate(call[0]);
-  if (!ms) return call.Wrong("needs a date, not a value of type ", TypeText(call[0]));
+  if (!ms) return call.Needs("a date", call[0]);
   return LocalDate{.ms = *ms, .zone = *found};
 }
 
@@ -58,8 +58,9 @@ absl::StatusOr<absl::CivilDay> DayFromParts(const Call& call, std::span<const in
   const bool iso = call.Has(kIsoYear);
   const bool mixed =
       iso ? call.Has(kYear) || call.Has(kMonth) || call.Has(kDay) : call.Has(kIsoWeek) || call.Has(kIsoDay);
-  if (mixed) return call.Wrong("cannot mix parts of a calendar date with parts of an ISO week date");
-  if (!iso && !call.Has(kYear)) return call.Wrong("needs the operand 'year' or 'isoWeekYear'");
+  if (mixed)
+    return call.Flawed(Flaw::kConflict, {}, "cannot mix parts of a calendar date with parts of an ISO week date");
+  if (!iso && !call.Has(kYear)) return call.Flawed(Flaw::kMissing, {}, "needs the operand 'year' or 'isoWeekYear'");
   if (iso) return FirstMonday(parts[kIsoYear]) + ((parts[kIsoWeek] - 1) * 7 + parts[kIsoDay] - 1);
   return absl::CivilDay(absl::CivilMonth(parts[kYear], parts[kMonth])) + (parts[kDay] - 1);
 }
@@ -69,8 +70,8 @@ Result DateToStringNow(const Call& call) {
   if (IsNullish(call[0])) return call.Has(3) ? call.Late(3) : Call::Null();
   if (!zone || (call.Has(1) && IsNullish(call[1]))) return Call::Null();
   const std::optional<int64_t> ms = AsDate(call[0]);
-  if (!ms) return call.Wrong("needs a date, not a value of type ", TypeText(call[0]));
-  if (call.Has(1) && !IsString(call[1])) return call.Wrong("needs a string as format");
+  if (!ms) return call.Needs("a date", call[0]);
+  if (call.Has(1) && !IsString(call[1])) return call.Flawed(Flaw::kType, call[1], "needs a string as format");
   // Only a date in UTC gets a Z by default.
   std::string_view format = *zone == TimeZone() ? "%Y-%m-%dT%H:%M:%S.%LZ" : "%Y-%m-%dT%H:%M:%S.%L";
   if (call.Has(1)) format = call[1]->AsString();
@@ -82,7 +83,7 @@ Result DateFromStringNow(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const std::optional<TimeZone> zone, ZoneOf(call, 2));
   if (IsNullish(call[0])) return call.Has(4) ? call.Late(4) : Call::Null();
   if (!zone || (call.Has(1) && IsNullish(call[1]))) return Call::Null();
-  if (call.Has(1) && !IsString(call[1])) return call.Wrong("needs a string as format");
+  if (call.Has(1) && !IsString(call[1])) return call.Flawed(Flaw::kType, call[1], "needs a string as format");
   absl::Status wrong = InvalidArgument("the value is of type ", TypeText(call[0]), ", not a string");
   if (IsString(call[0])) {
     const absl::StatusOr<int64_t> ms =
@@ -140,7 +141,8 @@ Result IsoDayOfWeek(const Call& call) {
 Result DateToParts(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const std::optional<LocalDate> date, DateAndZone(call, 1));
   if (!date || (call.Has(2) && IsNullish(call[2]))) return Call::Null();
-  if (call.Has(2) && call[2]->type() != Type::kBool) return call.Wrong("needs true or false as iso8601");
+  if (call.Has(2) && call[2]->type() != Type::kBool)
+    return call.Flawed(Flaw::kType, call[2], "needs true or false as iso8601");
   const LocalTime time = ToLocal(date->ms, date->zone);
   ContainerWriter out(call, Type::kDocument);
   const auto add = [&out](std::string_view name, int64_t value) {
@@ -174,7 +176,8 @@ Result DateFromParts(const Call& call) {
     if (IsNullish(call[i])) return Call::Null();
     const std::optional<int64_t> number = call[i]->ToInt64();
     if (!number || *number < part.least || *number > part.most) {
-      return call.Wrong("needs a whole number from ", part.least, " to ", part.most, " as ", part.name);
+      return call.Flawed(FlawOfNumber(call[i]), call[i], "needs a whole number from ", part.least, " to ", part.most,
+                         " as ", part.name);
     }
     parts[i] = *number;
   }

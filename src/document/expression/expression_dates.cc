@@ -129,7 +129,7 @@ std::optional<int64_t> AsDate(const Operand& value) {
 absl::StatusOr<std::optional<TimeZone>> ZoneOf(const Call& call, size_t i) {
   if (!call.Has(i)) return TimeZone();
   if (IsNullish(call[i])) return std::nullopt;
-  if (!IsString(call[i])) return call.Wrong("needs a string as timezone, not a value of type ", TypeText(call[i]));
+  if (!IsString(call[i])) return call.Needs("a string as timezone", call[i]);
   const std::string_view name = call[i]->AsString();
   std::optional<TimeZone> zone = FindTimeZone(name);
   if (zone) return zone;

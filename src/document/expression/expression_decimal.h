@@ -37,6 +37,7 @@ std::optional<int64_t> ToWhole(Decimal128 value);
 // For positive numbers, to about 33 digits.
 Decimal128 SquareRoot(Decimal128 value);
 Decimal128 NaturalLogarithm(Decimal128 value);
+Decimal128 CommonLogarithm(Decimal128 value);
 // For all numbers.
 Decimal128 Exponential(Decimal128 value);
 // Pads with zeros to 34 digits, as MongoDB does for a power.

@@ -53,6 +53,21 @@ Scaled Scale(Decimal128 value, bool even) {
   return {.number = PutTogether(parts), .exponent = exponent};
 }
 
+// Corrects the last digit of a square root from 1 to 10.
+Decimal128 NearestRoot(Decimal128 square, Decimal128 estimate) {
+  if (!IsFinite(estimate)) return estimate;  // the square is negative
+  DecimalParts root = TakeApart(WithAllDigits(estimate)), wanted = TakeApart(square);
+  constexpr int kLastDigit = -33;  // the estimate may be 10, or just below 1
+  for (; root.exponent > kLastDigit; --root.exponent) root.coefficient *= 10;
+  for (; root.exponent < kLastDigit; ++root.exponent) root.coefficient /= 10;
+  // Both squares overflow, but their difference is small, and so it comes out right.
+  for (; wanted.exponent > 2 * root.exponent; --wanted.exponent) wanted.coefficient *= 10;
+  const auto rest = [&] { return static_cast<__int128>(wanted.coefficient - root.coefficient * root.coefficient); };
+  while (rest() > static_cast<__int128>(root.coefficient)) ++root.coefficient;
+  while (rest() <= -static_cast<__int128>(root.coefficient)) --root.coefficient;
+  return PutTogether(root);
+}
+
 // n * ln 10. The first part has 30 digits, so that its product is exact.
 struct TimesLn10 {
   Decimal128 high;
@@ -73,7 +88,7 @@ Decimal128 SquareRoot(Decimal128 value) {
   static const Decimal128 half = Number("0.5");
   Decimal128 root = ToDecimal(Value::Double(std::sqrt(ToDouble(scaled.number))));
   for (int i = 0; i < 2; ++i) root = Multiply(Add(root, Divide(scaled.number, root)), half);
-  return WithExponent(TimesTenTo(root, scaled.exponent / 2), half_exponent);
+  return WithExponent(TimesTenTo(NearestRoot(scaled.number, root), scaled.exponent / 2), half_exponent);
 }
 
 Decimal128 Exponential(Decimal128 value) {
@@ -101,6 +116,13 @@ Decimal128 NaturalLogarithm(Decimal128 value) {
   const Decimal128 change = Divide(Multiply(Whole(2), Minus(scaled.number, power)), Add(scaled.number, power));
   const TimesLn10 scale = Ln10Times(scaled.exponent);
   return Shortened(Add(Add(scale.high, Add(guess, change)), scale.low));
+}
+
+Decimal128 CommonLogarithm(Decimal128 value) {
+  if (!IsFinite(value)) return value;
+  const Scaled scaled = Scale(value, /*even=*/false);
+  if (IsZero(Minus(scaled.number, Whole(1)))) return Whole(scaled.exponent);
+  return Divide(NaturalLogarithm(value), NaturalLogarithm(Whole(10)));
 }
 
 Decimal128 WithAllDigits(Decimal128 value) {

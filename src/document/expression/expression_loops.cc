@@ -35,7 +35,9 @@ Result EvaluateFilter(const ExpressionNode& node, Evaluation* evaluation) {
   if (node.operands[2] != nullptr) {
     TERRANE_ASSIGN_OR_RETURN(const Operand value, (*node.operands[2])(evaluation));
     if (!IsNullish(value)) limit = value->ToInt64().value_or(0);
-    if (limit < 1) return call.Wrong("needs a whole number from 1 on as limit");
+    if (limit < 1)
+      return call.Flawed(value->ToInt64() ? Flaw::kValue : Flaw::kNotWhole, value,
+                         "needs a whole number from 1 on as limit");
   }
   const Evaluation::Loop loop(evaluation);
   ContainerWriter out(call, Type::kArray);
@@ -68,7 +70,7 @@ absl::Status ParseOperand(NodeParser& parser, ValueView spec, ExpressionNode* no
 
 std::optional<Result> UnlessLoopable(const Call& call, const Operand& input) {
   if (IsNullish(input)) return Call::Null();
-  if (!IsArray(input)) return call.Wrong("needs an array as input, not a value of type ", TypeText(input));
+  if (!IsArray(input)) return call.Needs("an array as input", input);
   return std::nullopt;
 }
 
@@ -107,7 +109,8 @@ absl::Status ParseWithVariables(NodeParser& parser, std::initializer_list<std::s
 absl::StatusOr<NodePtr> ParseLet(NodeParser& parser, const Operator& op, ValueView operand) {
   NodePtr node = NodeParser::Make(EvaluateLet, &op);
   TERRANE_ASSIGN_OR_RETURN(const auto specs, parser.Named(op, operand));
-  if (specs[0]->type() != Type::kDocument) return InvalidArgument("expression operator $let needs an object as 'vars'");
+  if (specs[0]->type() != Type::kDocument)
+    return Mistaken({Flaw::kType, "vars", "$let"}, "expression operator $let needs an object as 'vars'");
   for (const Field& field : Fields(specs[0]->AsDocument())) {
     TERRANE_RETURN_IF_ERROR(ParseOperand(parser, field.value, node.get()));
   }

@@ -15,7 +15,7 @@ constexpr int64_t kGreatestPlace = 100;
 std::optional<Result> UnlessAllNumbers(const Call& call) {
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (!value->IsNumber()) return call.Wrong("needs a number, not a value of type ", TypeText(value));
+    if (!value->IsNumber()) return call.Needs("a number", value);
   }
   return std::nullopt;
 }
@@ -50,7 +50,8 @@ Result RoundAtPlace(const Call& call, Rounding rounding) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
   const std::optional<int64_t> place = call.size() > 1 ? call[1]->ToInt64() : 0;
   if (!place || *place < kLeastPlace || *place > kGreatestPlace) {
-    return call.Wrong("needs a whole number from ", kLeastPlace, " to ", kGreatestPlace, " as the place");
+    return call.Flawed(FlawOfNumber(call[1]), call[1], "needs a whole number from ", kLeastPlace, " to ",
+                       kGreatestPlace, " as the place");
   }
   return RoundNumber(call, static_cast<int>(*place), rounding);
 }
@@ -92,7 +93,8 @@ Result Abs(const Call& call) {
     return call.Decimal(number.high >> 63 != 0 ? Negate(number) : number);
   }
   const int64_t number = value.AsInt64();
-  if (number == std::numeric_limits<int64_t>::min()) return call.Wrong("has no result for the smallest long");
+  if (number == std::numeric_limits<int64_t>::min())
+    return call.Flawed(Flaw::kValue, {}, "has no result for the smallest long");
   return value.type() == Type::kInt64 ? call.Int64(std::abs(number)) : call.IntOrLong(std::abs(number));
 }
 
@@ -111,7 +113,7 @@ Result Trunc(const Call& call) {
 
 Result Sqrt(const Call& call) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
-  if (ToDouble(*call[0]) < 0) return call.Wrong("needs a number that is not negative");
+  if (ToDouble(*call[0]) < 0) return call.Flawed(Flaw::kValue, {}, "needs a number that is not negative");
   if (call[0]->type() == Type::kDecimal128) return call.Decimal(SquareRoot(call[0]->AsDecimal128()));
   return call.Double(std::sqrt(ToDouble(*call[0])));
 }
@@ -124,23 +126,23 @@ Result Exp(const Call& call) {
 
 Result NaturalLog(const Call& call) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
-  if (!IsPositive(*call[0])) return call.Wrong("needs a positive number");
+  if (!IsPositive(*call[0])) return call.Flawed(Flaw::kValue, call[0], "needs a positive number");
   if (call[0]->type() == Type::kDecimal128) return call.Decimal(Ln(*call[0]));
   return call.Double(std::log(ToDouble(*call[0])));
 }
 
 Result Log10(const Call& call) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
-  if (!IsPositive(*call[0])) return call.Wrong("needs a positive number");
-  if (call[0]->type() == Type::kDecimal128) return call.Decimal(Divide(Ln(*call[0]), Ln(Value::Int32(10))));
+  if (!IsPositive(*call[0])) return call.Flawed(Flaw::kValue, call[0], "needs a positive number");
+  if (call[0]->type() == Type::kDecimal128) return call.Decimal(CommonLogarithm(call[0]->AsDecimal128()));
   return call.Double(std::log10(ToDouble(*call[0])));
 }
 
 Result Log(const Call& call) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
-  if (!IsPositive(*call[0])) return call.Wrong("needs a positive number");
+  if (!IsPositive(*call[0])) return call.Flawed(Flaw::kValue, call[0], "needs a positive number");
   if (!IsPositive(*call[1]) || Equal(*call[1], Value::Int32(1)))
-    return call.Wrong("needs a positive base other than 1");
+    return call.Flawed(Flaw::kValue, call[1], "needs a positive base other than 1");
   if (call[0]->type() == Type::kDecimal128 || call[1]->type() == Type::kDecimal128) {
     return call.Decimal(Divide(Ln(*call[0]), Ln(*call[1])));
   }
@@ -151,7 +153,8 @@ Result Pow(const Call& call) {
   if (std::optional<Result> other = UnlessAllNumbers(call)) return *std::move(other);
   const ValueView base = *call[0];
   const ValueView exponent = *call[1];
-  if (Equal(base, Value::Int32(0)) && ToDouble(exponent) < 0) return call.Wrong("cannot raise 0 to a negative power");
+  if (Equal(base, Value::Int32(0)) && ToDouble(exponent) < 0)
+    return call.Flawed(Flaw::kValue, {}, "cannot raise 0 to a negative power");
   if (base.type() == Type::kDecimal128 || exponent.type() == Type::kDecimal128) {
     return call.Decimal(WithAllDigits(Power(ToDecimal(base), ToDecimal(exponent))));
   }

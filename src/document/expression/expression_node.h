@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/expression/expression.h"
 #include "document/value.h"
@@ -104,6 +105,8 @@ struct Operator {
 std::span<const Operator> Operators();
 // Null: there is none.
 const Operator* FindOperator(std::string_view name);
+// Its name, or else its place from 1 on.
+std::string NameOfOperand(const Operator& op, size_t index);
 
 // Missing, null or undefined.
 inline bool IsNullish(const Operand& value) {
@@ -125,6 +128,8 @@ inline bool IsString(const Operand& value) {
 bool HasLevels(std::string_view container, int most);
 // For messages: "missing" or the type's name.
 std::string_view TypeText(const Operand& value);
+// Of a value that is not one of the allowed whole numbers.
+Flaw FlawOfNumber(const Operand& value);
 
 // One evaluation of an operator: its operands, and how it makes results and errors.
 class Call {
@@ -174,6 +179,13 @@ class Call {
   absl::Status Wrong(Args&&... args) const {
     return InvalidArgument(Subject(), " ", std::forward<Args>(args)...);
   }
+  // The same with its flaw. If `value` refers to one of operands(), the mistake names that one.
+  template <typename... Args>
+  absl::Status Flawed(Flaw flaw, const Operand& value, Args&&... args) const {
+    return WithMistake(Wrong(std::forward<Args>(args)...), MistakeIn(value, flaw));
+  }
+  // "expression operator $size needs an array, not a value of type int".
+  absl::Status Needs(std::string_view what, const Operand& value) const;
   absl::Status TooLarge() const;
   // How many more bytes the results for this document may have.
   size_t room() const {
@@ -188,6 +200,7 @@ class Call {
   }
 
   std::string Subject() const;
+  Mistake MistakeIn(const Operand& value, Flaw flaw) const;
 
   const ExpressionNode& node_;
   Evaluation* const evaluation_;

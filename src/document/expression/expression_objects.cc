@@ -32,7 +32,7 @@ class Merged {
 };
 
 absl::Status AddPair(const Call& call, const Operand& key, const Operand& value, Merged* out) {
-  if (!IsString(key)) return call.Wrong("needs a string as the name of a field, not a value of type ", TypeText(key));
+  if (!IsString(key)) return call.Needs("a string as the name of a field", key);
   if (key->AsString().find('\0') != std::string_view::npos) return call.Wrong("takes no NUL in the name of a field");
   out->Set(key->AsString(), value.value_or(ValueView()));
   return absl::OkStatus();
@@ -56,7 +56,7 @@ absl::Status AddElement(const Call& call, ValueView element, bool objects, Merge
 }
 
 absl::StatusOr<std::string_view> FieldName(const Call& call) {
-  if (!IsString(call[0])) return call.Wrong("needs a string as field, not a value of type ", TypeText(call[0]));
+  if (!IsString(call[0])) return call.Needs("a string as field", call[0]);
   if (call[0]->AsString().find('\0') == std::string_view::npos) return call[0]->AsString();
   return call.Wrong("takes no NUL in the name of a field");
 }
@@ -65,7 +65,7 @@ absl::StatusOr<std::string_view> FieldName(const Call& call) {
 Result ChangeField(const Call& call, const Operand& input, const Operand& value) {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view name, FieldName(call));
   if (IsNullish(input)) return Call::Null();
-  if (!IsDocument(input)) return call.Wrong("needs an object as input, not a value of type ", TypeText(input));
+  if (!IsDocument(input)) return call.Needs("an object as input", input);
   ContainerWriter out(call, Type::kDocument);
   bool done = false;
   for (const Field& field : Fields(input->AsDocument())) {
@@ -92,7 +92,7 @@ Result MergeObjects(const Call& call) {
   Merged merged;
   for (const Operand& object : objects) {
     if (IsNullish(object)) continue;
-    if (!IsDocument(object)) return call.Wrong("needs objects, not a value of type ", TypeText(object));
+    if (!IsDocument(object)) return call.Needs("objects", object);
     for (const Field& field : Fields(object->AsDocument())) merged.Set(field.name, field.value);
   }
   return merged.Write(call);
@@ -100,7 +100,7 @@ Result MergeObjects(const Call& call) {
 
 Result ArrayToObject(const Call& call) {
   if (IsNullish(call[0])) return Call::Null();
-  if (!IsArray(call[0])) return call.Wrong("needs an array, not a value of type ", TypeText(call[0]));
+  if (!IsArray(call[0])) return call.Needs("an array", call[0]);
   Merged merged;
   const Fields elements(call[0]->AsDocument());
   const auto first = elements.begin();
@@ -111,7 +111,7 @@ Result ArrayToObject(const Call& call) {
 
 Result ObjectToArray(const Call& call) {
   if (IsNullish(call[0])) return Call::Null();
-  if (!IsDocument(call[0])) return call.Wrong("needs an object, not a value of type ", TypeText(call[0]));
+  if (!IsDocument(call[0])) return call.Needs("an object", call[0]);
   ContainerWriter out(call, Type::kArray);
   for (const Field& field : Fields(call[0]->AsDocument())) {
     const ExpressionMemory::Mark mark = call.evaluation()->memory().mark();

@@ -111,6 +111,11 @@ std::string Expected(const Operator& op) {
 
 }  // namespace
 
+std::string NameOfOperand(const Operator& op, size_t index) {
+  const std::vector<Name> names = SplitNames(op.names);
+  return index < names.size() ? std::string(names[index].text) : StrCat(index + 1);
+}
+
 Result EvaluateFirst(const ExpressionNode& node, Evaluation* evaluation, size_t count, Function function) {
   absl::InlinedVector<Operand, 4> operands(count);
   for (size_t i = 0; i < count; ++i) {
@@ -169,14 +174,14 @@ absl::StatusOr<NodePtr> NodeParser::ParseObject(std::string_view bson) {
   NodePtr node = Make(EvaluateObject);
   absl::flat_hash_set<std::string_view> names;
   for (const Field& field : Fields(bson)) {
-    const auto wrong = [&](std::string_view what) {
-      return InvalidArgument("expression: the field name '", field.name, "' ", what);
+    const auto wrong = [&](Flaw flaw, std::string_view what) {
+      return Mistaken({flaw, "", "path"}, "expression: the field name '", field.name, "' ", what);
     };
-    if (field.name.empty()) return wrong("is empty");
+    if (field.name.empty()) return wrong(Flaw::kEmptyPart, "is empty");
     if (field.name.starts_with('$') && !IsFieldOfReference(field.name))
-      return wrong("begins with $: an operator must be the only field of its object");
-    if (field.name.find('.') != field.name.npos) return wrong("contains a dot: nest objects instead");
-    if (!names.insert(field.name).second) return wrong("is there twice");
+      return wrong(Flaw::kDollar, "begins with $: an operator must be the only field of its object");
+    if (field.name.find('.') != field.name.npos) return wrong(Flaw::kDot, "contains a dot: nest objects instead");
+    if (!names.insert(field.name).second) return wrong(Flaw::kConflict, "is there twice");
     TERRANE_ASSIGN_OR_RETURN(NodePtr value, Parse(field.value));
     node->names.emplace_back(field.name);
     node->operands.push_back(std::move(value));
@@ -197,13 +202,16 @@ absl::StatusOr<NodePtr> NodeParser::ParseArray(std::string_view bson) {
 absl::StatusOr<NodePtr> NodeParser::ParseOperator(std::string_view bson) {
   const Fields fields(bson);
   auto field = fields.begin();
+  if (field->name == "$function")
+    return Invalid(ErrorKind::kJavaScript,
+                   "expression operator $function is not supported; use operators, not JavaScript");
   const Operator* op = FindOperator(field->name);
   if (op == nullptr)
     return Invalid(ErrorKind::kUnknownExpression, "expression operator ", field->name, " is not supported");
   const ValueView operand = field->value;
   if (++field != fields.end()) {
-    return InvalidArgument("expression operator ", op->name, " must be the only field of its object, but '",
-                           field->name, "' follows");
+    return Mistaken({Flaw::kConflict, "", "expression"}, "expression operator ", op->name,
+                    " must be the only field of its object, but '", field->name, "' follows");
   }
   return op->parser != nullptr ? op->parser(*this, *op, operand) : ParseCall(*op, operand);
 }
@@ -239,23 +247,26 @@ absl::StatusOr<NodePtr> NodeParser::ParseCall(const Operator& op, ValueView oper
 }
 
 absl::StatusOr<std::vector<std::optional<ValueView>>> NodeParser::Named(const Operator& op, ValueView operand) {
-  const auto wrong = [&op](auto&&... what) {
-    return InvalidArgument("expression operator ", op.name, " ", std::forward<decltype(what)>(what)...);
+  const auto wrong = [&op](Flaw flaw, std::string_view name, auto&&... what) {
+    return Mistaken({flaw, std::string(name), std::string(op.name)}, "expression operator ", op.name, " ",
+                    std::forward<decltype(what)>(what)...);
   };
   const std::vector<Name> names = SplitNames(op.names);
   if (operand.type() != Type::kDocument) {
-    return wrong("needs an object like {", names[0].text, ": ..}, not a value of type ", TypeName(operand.type()));
+    return wrong(Flaw::kForm, names[0].text, "needs an object like {", names[0].text, ": ..}, not a value of type ",
+                 TypeName(operand.type()));
   }
   std::vector<std::optional<ValueView>> specs(names.size());
   for (const Field& field : Fields(operand.AsDocument())) {
     const auto name = std::ranges::find(names, field.name, &Name::text);
-    if (name == names.end()) return wrong("has no operand '", field.name, "'");
+    if (name == names.end()) return wrong(Flaw::kUnknown, "", "has no operand '", field.name, "'");
     std::optional<ValueView>& spec = specs[static_cast<size_t>(name - names.begin())];
-    if (spec) return wrong("has the operand '", field.name, "' twice");
+    if (spec) return wrong(Flaw::kUnknown, name->text, "has the operand '", field.name, "' twice");
     spec = field.value;
   }
   for (size_t i = 0; i < names.size(); ++i) {
-    if (!specs[i] && !names[i].optional) return wrong("needs the operand '", names[i].text, "'");
+    if (!specs[i] && !names[i].optional)
+      return wrong(Flaw::kMissing, names[i].text, "needs the operand '", names[i].text, "'");
   }
   return specs;
 }
@@ -268,7 +279,8 @@ absl::StatusOr<std::vector<ValueView>> NodeParser::Listed(const Operator& op, Va
     specs.push_back(operand);
   }
   if (specs.size() >= op.least && specs.size() <= op.most) return specs;
-  return InvalidArgument("expression operator ", op.name, " needs ", Expected(op), ", not ", specs.size());
+  return Mistaken({Flaw::kCount, "", std::string(op.name)}, "expression operator ", op.name, " needs ", Expected(op),
+                  ", not ", specs.size());
 }
 
 }  // namespace terrane::document::expression

@@ -57,7 +57,9 @@ absl::Status SplitPath(std::string_view text, size_t from, std::vector<std::stri
   for (size_t start = 0; start <= path.size();) {
     const size_t dot = std::min(path.find('.', start), path.size());
     const std::string_view name = path.substr(start, dot - start);
-    if (name.empty()) return wrong("has an empty component; write {$literal: ..} for a text that begins with $");
+    if (name.empty())
+      return WithMistake(wrong("has an empty component; write {$literal: ..} for a text that begins with $"),
+                         text == "$" ? Mistake{Flaw::kEmpty, "", "reference"} : GapInPath(text));
     if (IsReservedInPath(name, from + start - 1))
       return wrong("has a component that begins with $; $getField reads such fields");
     names->emplace_back(name);
@@ -124,8 +126,8 @@ absl::StatusOr<NodePtr> NodeParser::ParseVariable(std::string_view text) {
     return node->names.empty() ? Make(EvaluateNow) : Constant(std::nullopt);
   }
   if (name == "REMOVE") return Constant(std::nullopt);
-  return InvalidArgument("expression variable $$", name,
-                         IsVariableName(name) ? " is not defined" : " is not supported");
+  return Mistaken({name.empty() ? Flaw::kEmpty : Flaw::kUnknown, "", "variable"}, "expression variable $$", name,
+                  IsVariableName(name) ? " is not defined" : " is not supported");
 }
 
 absl::StatusOr<size_t> NodeParser::Declare(const Operator& op, std::string_view name) {

@@ -29,29 +29,31 @@ absl::StatusOr<RegexPtr> CompileOperands(const Call& call, const Operand& patter
   if (IsNullish(pattern)) return RegexPtr();
   const bool is_regex = pattern->type() == Type::kRegex;
   if (!is_regex && !IsString(pattern)) {
-    return call.Wrong("needs a string or a regular expression as regex, not a value of type ", TypeText(pattern));
+    return call.Needs("a string or a regular expression as regex", pattern);
   }
   if (!IsNullish(options) && !IsString(options)) {
-    return call.Wrong("needs a string as options, not a value of type ", TypeText(options));
+    return call.Needs("a string as options", options);
   }
   const std::string_view text = is_regex ? pattern->RegexPattern() : pattern->AsString();
   std::string_view flags = IsNullish(options) ? "" : options->AsString();
   if (is_regex && !pattern->RegexOptions().empty()) {
-    if (!flags.empty()) return call.Wrong("has options twice");
+    if (!flags.empty()) return call.Flawed(Flaw::kConflict, {}, "has options twice");
     flags = pattern->RegexOptions();
   }
   if (text.find('\0') != text.npos || flags.find('\0') != flags.npos) return call.Wrong("takes no NUL in its regex");
   absl::StatusOr<RegexPtr> regex = CompiledRegex::Of(text, flags);
   const absl::Status status =
       regex.ok() && call.node().op->name != "$regexMatch" ? (*regex)->CheckGroups() : regex.status();
-  if (!status.ok()) return call.Wrong("cannot use the regular expression ", QuotedRegex(text), ": ", MessageOf(status));
+  if (!status.ok())
+    return call.Flawed(Flaw::kValue, pattern, "cannot use the regular expression ", QuotedRegex(text), ": ",
+                       MessageOf(status));
   return regex;
 }
 
 // The regular expression of the call. Null: the result is that for null.
 absl::StatusOr<const CompiledRegex*> RegexOf(const Call& call) {
   if (!IsNullish(call[0]) && !IsString(call[0])) {
-    return call.Wrong("needs a string as input, not a value of type ", TypeText(call[0]));
+    return call.Needs("a string as input", call[0]);
   }
   if (call.node().prepared) return static_cast<const PreparedRegex&>(*call.node().prepared).regex.get();
   const auto* last = static_cast<const PreparedRegex*>(call.evaluation()->last_regex().get());
@@ -126,7 +128,9 @@ absl::Status PrepareRegex(ExpressionNode* node) {
   if (options != nullptr) {
     TERRANE_ASSIGN_OR_RETURN(flags, (*options)(&evaluation));
   }
-  TERRANE_ASSIGN_OR_RETURN(RegexPtr regex, CompileOperands(Call(*node, &evaluation), pattern, flags));
+  const Operand operands[] = {std::nullopt, pattern, flags};
+  const Call call(*node, &evaluation, operands);
+  TERRANE_ASSIGN_OR_RETURN(RegexPtr regex, CompileOperands(call, call[1], call[2]));
   node->prepared = std::make_shared<PreparedRegex>(std::move(regex));
   return absl::OkStatus();
 }

@@ -15,7 +15,7 @@ namespace {
 std::optional<Result> UnlessSets(const Call& call, bool null_is_null) {
   for (const Operand& value : call.operands()) {
     if (null_is_null && IsNullish(value)) return Call::Null();
-    if (!IsArray(value)) return call.Wrong("needs arrays, not a value of type ", TypeText(value));
+    if (!IsArray(value)) return call.Needs("arrays", value);
   }
   return std::nullopt;
 }

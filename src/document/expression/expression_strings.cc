@@ -11,14 +11,12 @@
 namespace terrane::document::expression {
 namespace {
 
-constexpr std::string_view kNeedsString = "needs a string, not a value of type ";
-
 // The text of any value that $toLower and others take; "" for null and missing.
 absl::StatusOr<std::string_view> Coerced(const Call& call, const Operand& value) {
   if (IsNullish(value)) return std::string_view();
   if (IsString(value)) return value->AsString();
   if (value->IsNumber() || value->type() == Type::kDate) return call.evaluation()->memory().Copy(*ToText(*value));
-  return call.Wrong("cannot make a string of a value of type ", TypeText(value));
+  return call.Flawed(Flaw::kType, value, "cannot make a string of a value of type ", TypeText(value));
 }
 
 char Lower(char c) {
@@ -39,7 +37,8 @@ Result ChangeLetters(const Call& call) {
 // A position or length: a whole number that is not negative.
 absl::StatusOr<size_t> Position(const Call& call, const Operand& value, std::string_view what) {
   const std::optional<int64_t> number = value ? WholeValueOf(*value) : std::nullopt;
-  if (!number || *number < 0) return call.Wrong("needs a whole number from 0 on as the ", what);
+  if (!number || *number < 0)
+    return call.Flawed(FlawOfNumber(value), value, "needs a whole number from 0 on as the ", what);
   return static_cast<size_t>(*number);
 }
 
@@ -77,8 +76,8 @@ size_t FindBetween(std::string_view all, std::string_view text, size_t begin, si
 // nullopt: both are strings. Otherwise the result: null or an error.
 std::optional<Result> UnlessSearchable(const Call& call) {
   if (IsNullish(call[0])) return Call::Null();
-  if (!IsString(call[0])) return call.Wrong(kNeedsString, TypeText(call[0]));
-  if (!IsString(call[1])) return call.Wrong("needs a string to search for, not a value of type ", TypeText(call[1]));
+  if (!IsString(call[0])) return call.Needs("a string", call[0]);
+  if (!IsString(call[1])) return call.Needs("a string to search for", call[1]);
   return std::nullopt;
 }
 
@@ -117,12 +116,12 @@ std::vector<std::string_view> CodePoints(std::string_view text) {
 
 Result TrimSides(const Call& call, bool left, bool right) {
   if (IsNullish(call[0])) return Call::Null();
-  if (!IsString(call[0])) return call.Wrong("needs a string as input, not a value of type ", TypeText(call[0]));
+  if (!IsString(call[0])) return call.Needs("a string as input", call[0]);
   std::vector<std::string_view> given;
   std::span<const std::string_view> chars = kWhiteSpace;
   if (call.Has(1)) {
     if (IsNullish(call[1])) return Call::Null();
-    if (!IsString(call[1])) return call.Wrong("needs a string as chars, not a value of type ", TypeText(call[1]));
+    if (!IsString(call[1])) return call.Needs("a string as chars", call[1]);
     given = CodePoints(call[1]->AsString());
     std::ranges::sort(given);
     chars = given;
@@ -148,7 +147,7 @@ std::optional<Result> UnlessReplaceable(const Call& call) {
   constexpr std::string_view kNames[] = {"input", "find", "replacement"};
   for (size_t i = 0; i < std::size(kNames); ++i) {
     if (!IsNullish(call[i]) && !IsString(call[i])) {
-      return call.Wrong("needs a string as ", kNames[i], ", not a value of type ", TypeText(call[i]));
+      return call.Needs(StrCat("a string as ", kNames[i]), call[i]);
     }
   }
   if (std::ranges::any_of(call.operands(), IsNullish)) return Call::Null();
@@ -160,7 +159,7 @@ std::optional<Result> UnlessReplaceable(const Call& call) {
 Result Concat(const Call& call) {
   for (const Operand& value : call.operands()) {
     if (IsNullish(value)) return Call::Null();
-    if (!IsString(value)) return call.Wrong("needs strings, not a value of type ", TypeText(value));
+    if (!IsString(value)) return call.Needs("strings", value);
   }
   return call.Joined(call.operands());
 }
@@ -182,11 +181,11 @@ Result StrCaseCmp(const Call& call) {
 }
 
 Result StrLenBytes(const Call& call) {
-  if (!IsString(call[0])) return call.Wrong(kNeedsString, TypeText(call[0]));
+  if (!IsString(call[0])) return call.Needs("a string", call[0]);
   return call.IntOrLong(static_cast<int64_t>(call[0]->AsString().size()));
 }
 Result StrLenCp(const Call& call) {
-  if (!IsString(call[0])) return call.Wrong(kNeedsString, TypeText(call[0]));
+  if (!IsString(call[0])) return call.Needs("a string", call[0]);
   return call.IntOrLong(static_cast<int64_t>(CountCodePoints(call[0]->AsString())));
 }
 
@@ -201,15 +200,18 @@ Result SubstrCp(const Call& call) {
 Result SubstrBytes(const Call& call) {
   TERRANE_ASSIGN_OR_RETURN(const std::string_view text, Coerced(call, call[0]));
   const std::optional<int64_t> first = CoercedNumber(call[1]), length = CoercedNumber(call[2]);
-  if (!first || *first < 0) return call.Wrong("needs a whole number from 0 on as the start");
-  if (!length) return call.Wrong("needs a whole number as the length");
+  if (!first || *first < 0)
+    return call.Flawed(first ? Flaw::kValue : FlawOfNumber(call[1]), call[1],
+                       "needs a whole number from 0 on as the start");
+  if (!length) return call.Flawed(FlawOfNumber(call[2]), call[2], "needs a whole number as the length");
   const auto start = static_cast<size_t>(*first);
   if (start >= text.size()) return call.String("");
   // A negative length means the rest of the string.
   const std::string_view part = text.substr(start, *length < 0 ? std::string_view::npos : static_cast<size_t>(*length));
   const size_t end = start + part.size();
   if (IsContinuation(text[start]) || (end < text.size() && IsContinuation(text[end]))) {
-    return call.Wrong("would cut a character of several bytes; $substrCP counts characters");
+    return call.Flawed(Flaw::kConflict, call[IsContinuation(text[start]) ? 1 : 2],
+                       "would cut a character of several bytes; $substrCP counts characters");
   }
   return call.String(part);
 }
@@ -235,10 +237,10 @@ Result IndexOfCp(const Call& call) {
 
 Result Split(const Call& call) {
   if (IsNullish(call[0]) || IsNullish(call[1])) return Call::Null();
-  if (!IsString(call[0])) return call.Wrong(kNeedsString, TypeText(call[0]));
-  if (!IsString(call[1])) return call.Wrong("needs a string as the separator, not a value of type ", TypeText(call[1]));
+  if (!IsString(call[0])) return call.Needs("a string", call[0]);
+  if (!IsString(call[1])) return call.Needs("a string as the separator", call[1]);
   const std::string_view separator = call[1]->AsString();
-  if (separator.empty()) return call.Wrong("needs a separator that is not empty");
+  if (separator.empty()) return call.Flawed(Flaw::kValue, {}, "needs a separator that is not empty");
   std::string_view rest = call[0]->AsString();
   ContainerWriter out(call, Type::kArray);
   for (size_t end; out.ok() && (end = FindText(rest, separator)) != rest.npos;) {

@@ -267,14 +267,14 @@ Result BinarySize(const Call& call) {
   if (IsNullish(call[0])) return Call::Null();
   if (IsString(call[0])) return call.IntOrLong(static_cast<int64_t>(call[0]->AsString().size()));
   if (call[0]->type() != Type::kBinary) {
-    return call.Wrong("needs a string or binary data, not a value of type ", TypeText(call[0]));
+    return call.Needs("a string or binary data", call[0]);
   }
   return call.IntOrLong(static_cast<int64_t>(call[0]->AsBinary().size()));
 }
 
 Result BsonSize(const Call& call) {
   if (IsNullish(call[0])) return Call::Null();
-  if (!IsDocument(call[0])) return call.Wrong("needs an object, not a value of type ", TypeText(call[0]));
+  if (!IsDocument(call[0])) return call.Needs("an object", call[0]);
   return call.IntOrLong(static_cast<int64_t>(call[0]->bytes().size()));
 }
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <limits>
 
-#include "common/error_kind.h"
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/filter/filter_node.h"
 #include "document/limits.h"
@@ -44,10 +44,11 @@ class ProjectionParser {
     for (size_t start = 0; start <= path.size();) {
       const size_t dot = std::min(path.find('.', start), path.size());
       const std::string_view component = path.substr(start, dot - start);
-      if (component.empty()) return InvalidArgument(subject_, " path '", path, "' has an empty component");
+      if (component.empty()) return Mistaken(GapInPath(path), subject_, " path '", path, "' has an empty component");
       if (component.starts_with('$') && !IsFieldOfReference(component))
-        return InvalidArgument(subject_, ": '", component, "' in '", path, "' is not supported");
-      if (node->kind != NodeKind::kInner) return InvalidArgument(subject_, " path '", path, "' lies in another one");
+        return Mistaken({Flaw::kDollar, "", "path"}, subject_, ": '", component, "' in '", path, "' is not supported");
+      if (node->kind != NodeKind::kInner)
+        return Mistaken({Flaw::kConflict, "inner", Rules()}, subject_, " path '", path, "' lies in another one");
       ProjectionNode* child = const_cast<ProjectionNode*>(node->Child(component));
       is_new = child == nullptr;
       if (is_new) child = &node->AddChild(component);
@@ -56,7 +57,9 @@ class ProjectionParser {
       node = child;
       start = dot + 1;
     }
-    if (!is_new) return InvalidArgument(subject_, " path '", path, "' is there twice or holds another one");
+    if (!is_new)
+      return Mistaken({Flaw::kConflict, "outer", Rules()}, subject_, " path '", path,
+                      "' is there twice or holds another one");
     leaf.name = node->name;
     *node = std::move(leaf);
     return absl::OkStatus();
@@ -69,6 +72,9 @@ class ProjectionParser {
   absl::Status Wrong(std::string_view path, Args&&... args) const {
     return InvalidArgument(subject_, " of field '", path, "'", std::forward<Args>(args)...);
   }
+
+  // The subject of mistakes.
+  std::string Rules() const { return style_ == ProjectionStyle::kAddFields ? "$addFields" : "$project"; }
 
   // `prefix` is the path of the object that holds the fields, with a dot at its end.
   absl::Status ParseFields(std::string_view bson, std::string_view prefix) {
@@ -98,7 +104,8 @@ class ProjectionParser {
 
   absl::Status Decide(std::string_view path, bool keep) {
     if (keep_.value_or(keep) != keep) {
-      return Wrong(path, ": fields to keep and to leave out cannot be mixed");
+      return WithMistake(Wrong(path, ": fields to keep and to leave out cannot be mixed"),
+                         {Flaw::kConflict, keep ? "inclusion" : "exclusion", Rules()});
     }
     keep_ = keep;
     return absl::OkStatus();
@@ -128,8 +135,7 @@ class ProjectionParser {
     }
     if (style_ == ProjectionStyle::kFind && op == "$elemMatch") return ParseElemMatch(path, value);
     absl::StatusOr<Expression> expression = Expression::Parse(value);
-    if (!expression.ok())
-      return WithKind(Wrong(path, ": ", MessageOf(expression.status())), ErrorKindOf(expression.status()));
+    if (!expression.ok()) return Annotate(expression.status(), StrCat(subject_, " of field '", path, "'"));
     // A computed `_id` goes with both, and so does $meta.
     const bool is_meta = op == "$meta";
     computes_ = computes_ || !is_meta || style_ != ProjectionStyle::kFind;

@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"
@@ -41,7 +42,10 @@ absl::StatusOr<ProjectionTree> ParseUnset(ValueView operand) {
   } else {
     valid = add(operand);
   }
-  if (!valid || paths.empty()) return InvalidArgument("stage $unset needs the name of a field, or an array of names");
+  const Flaw flaw = operand.type() == Type::kArray ? Flaw::kType : Flaw::kForm;
+  if (!valid || paths.empty())
+    return Mistaken({valid ? Flaw::kEmpty : flaw, "", "$unset"},
+                    "stage $unset needs the name of a field, or an array of names");
   return MakeUnsetTree(paths, "stage $unset");
 }
 
@@ -51,7 +55,9 @@ absl::StatusOr<Expression> ParseRoot(std::string_view stage, ValueView operand) 
     const std::optional<ValueView> root =
         operand.type() == Type::kDocument ? FindDirect(operand.AsDocument(), "newRoot") : std::nullopt;
     if (!root || ++Fields(operand.AsDocument()).begin() != std::default_sentinel) {
-      return InvalidArgument("stage $replaceRoot needs an object with the single field 'newRoot'");
+      const Flaw flaw = root ? Flaw::kUnknown : Flaw::kMissing;
+      return Mistaken({operand.type() == Type::kDocument ? flaw : Flaw::kForm, "", "$replaceRoot"},
+                      "stage $replaceRoot needs an object with the single field 'newRoot'");
     }
     operand = *root;
   }
@@ -81,7 +87,8 @@ absl::StatusOr<Transform> Transform::Parse(std::string_view stage, ValueView ope
     } else {
       if (operand.type() != Type::kDocument ||
           (stage == "$project" && Fields(operand.AsDocument()).begin() == std::default_sentinel)) {
-        return InvalidArgument("stage ", stage, " needs an object with at least one field");
+        return Mistaken({operand.type() == Type::kDocument ? Flaw::kEmpty : Flaw::kForm, "", node->stage}, "stage ",
+                        stage, " needs an object with at least one field");
       }
       const ProjectionStyle style = stage == "$project" ? ProjectionStyle::kProject : ProjectionStyle::kAddFields;
       TERRANE_ASSIGN_OR_RETURN(node->tree, ParseProjectionTree(operand.AsDocument(), style, StrCat("stage ", stage)));
@@ -113,8 +120,9 @@ absl::Status Transform::Apply(std::string_view document, size_t most_bytes, Eval
   const absl::StatusOr<std::optional<ValueView>> root = root_->root->Evaluate(evaluation);
   if (!root.ok()) return Annotate(root.status(), subject());
   if (!*root || (*root)->type() != Type::kDocument) {
-    return InvalidArgument(subject(), " needs an object as the new document, but the expression gives ",
-                           *root ? TypeName((*root)->type()) : "nothing");
+    return Mistaken({Flaw::kType, "", root_->stage}, subject(),
+                    " needs an object as the new document, but the expression gives ",
+                    *root ? TypeName((*root)->type()) : "nothing");
   }
   if ((*root)->bytes().size() > most_bytes) {
     return InvalidArgument(subject(), " would make a document larger than ", most_bytes >> 20, " MiB");

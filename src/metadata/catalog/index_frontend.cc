@@ -172,8 +172,10 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
     return FailedPrecondition(request.collection(), " has ", kMaxIndexes, " indexes, which is the limit");
   }
   if (!index.has_max_entries_bytes()) index.set_max_entries_bytes(document::kMaxEntriesBytes);
-  if (node.Read([](const State& state) { return state.feature_level(); }) < kVersion02Level)
+  if (node.Read([](const State& state) { return state.feature_level(); }) < kVersion02Level) {
     index.clear_max_entries_bytes();
+    index.clear_background();
+  }
   if (!known) TERRANE_RETURN_IF_ERROR(CheckLibrariesOfReplicas(node, pool, index, deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());

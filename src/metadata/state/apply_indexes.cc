@@ -27,6 +27,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
     index->clear_problem();
     index->clear_global();
     index->clear_max_entries_bytes();
+    index->clear_background();
   }
   return a.SerializeAsString() == b.SerializeAsString();
 }

@@ -121,12 +121,16 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
     AddIndex(index, &next);
   }
   if (command.has_index()) TERRANE_RETURN_IF_ERROR(ChangeIndex(command, &next));
-  if (next.SerializeAsString() == entry->record.SerializeAsString()) return absl::OkStatus();
-  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(next, "change its options"));
-  if (ReplacementOf(next.id()) != 0)
-    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
-                  StrCat(next.name(), " is being sharded; change its options afterwards"));
-  next.set_schema_revision(Change());
+  if (next.SerializeAsString() == entry->record.SerializeAsString()) {
+    if (!command.always_announced()) return absl::OkStatus();
+    Change();
+  } else {
+    TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(next, "change its options"));
+    if (ReplacementOf(next.id()) != 0)
+      return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                    StrCat(next.name(), " is being sharded; change its options afterwards"));
+    next.set_schema_revision(Change());
+  }
   v1::SchemaChange change;
   *change.mutable_options() = command.options();
   if (command.has_index()) *change.mutable_index_change() = command.index();

@@ -1,4 +1,5 @@
 // Commands for collections that are not sharded, and for names.
+#include "common/feature_level.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "metadata/state/transition.h"
@@ -67,14 +68,15 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   if (taken != state_.names_.end())
     TERRANE_RETURN_IF_ERROR(CheckWriter(state_.collections_[taken->second].record, command.writer()));
   Change();
+  v1::NameChange change;
   if (taken != state_.names_.end()) {
+    if (state_.feature_level() >= kVersion02Level) change.set_dropped_target(taken->second);
     // $out replaces its target in this way.
     if (const v1::Collection& old = state_.collections_[taken->second].record;
         old.has_balancing() && !record.has_balancing())
       *record.mutable_balancing() = old.balancing();
     Drop(taken->second);
   }
-  v1::NameChange change;
   change.set_renamed_to(command.to());
   NoteNameChange(record, std::move(change));
   state_.names_.erase(record.name());

@@ -6,6 +6,8 @@
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/local_pipeline.h"
 #include "mongo/read/reading.h"
+#include "mongo/server/replica_set.h"
+#include "mongo/server/system_collections.h"
 #include "mongo/sharding/config_collections.h"
 #include "mongo/sharding/config_writes.h"
 
@@ -49,7 +51,7 @@ Task DropDatabase(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   const std::vector<std::string> names = command.shared.proxy.routes->Get()->CollectionNames(command.request.database);
-  if (names.empty() && IsConfig(command.request.database)) co_return RefuseConfigWrite(command);
+  if (names.empty() && IsConfig(command.request.database) && ShowsShards(command)) co_return RefuseConfigWrite(command);
   for (const std::string& name : names) {
     v1::DropCollectionRequest request;
     v1::DropCollectionResponse response;
@@ -94,8 +96,14 @@ Task ListCollections(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   const auto map = command.shared.proxy.routes->Get();
   Documents listed;
-  for (const std::string& name : map->CollectionNames(command.request.database)) {
+  ListSystemCollections(command, need.actions, name_only, &listed);
+  const std::vector<std::string> names = map->CollectionNames(command.request.database);
+  for (const std::string& name : names) {
     if (!command.account().grants.Allow(access::Need::On(name, need.actions, access::Need::Kind::kOne))) continue;
+    bool is_hidden = false;
+    if (command.shared.creators.Of(name) != nullptr)
+      TERRANE_CO_RETURN_IF_ERROR(co_await IsUncommitted(command, name, &is_hidden));
+    if (is_hidden) continue;
     const routing::CollectionRoutes& routes = *map->FindCollection(name);
     const v1::CollectionOptions& own =
         routes.options != nullptr ? *routes.options : v1::CollectionOptions::default_instance();

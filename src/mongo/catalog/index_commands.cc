@@ -3,13 +3,16 @@
 
 #include "document/collection_kind.h"
 #include "document/extended_json.h"
+#include "document/index/index_key.h"
 #include "mongo/admin.h"
 #include "mongo/catalog/collection_kinds.h"
 #include "mongo/catalog/id_index.h"
 #include "mongo/catalog/index_specs.h"
 #include "mongo/catalog/sizes.h"
+#include "mongo/catalog/uncommitted.h"
 #include "mongo/commands.h"
 #include "mongo/read/reading.h"
+#include "mongo/rehearsal/checks.h"
 #include "mongo/sharding/key_index.h"
 #include "proxy/write/failed_index.h"
 
@@ -32,6 +35,15 @@ const v1::Index* IndexNamed(const Indexes& indexes, std::string_view name) {
 int32_t CountOfIndexes(const Command& command, const Indexes& indexes, const v1::CollectionOptions& options) {
   return static_cast<int32_t>(indexes.size()) + (ListedKeyIndex(command, indexes) ? 1 : 0) -
          (document::HasKind(options) ? 1 : 0);
+}
+
+// Unlike SpecOf, which tells whether two indexes are the same, it has the option without an effect.
+std::string ListedSpecOf(const v1::Index& index) {
+  const std::string spec = SpecOf(index);
+  Builder listed;
+  for (const Field& field : Fields(spec)) listed.AppendElement(field.element);
+  if (index.has_background()) listed.Append("background", index.background());
+  return listed.Finish();
 }
 
 // Tools repeat the index that a clustered collection lists. It cannot be added to another one.
@@ -72,6 +84,7 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
     const v1::Index* const namesake = IndexNamed(present, index.name());
     v1::CreateIndexRequest request;
     *request.mutable_index() = index;
+    if (!command.FollowsMongoDb()) request.mutable_index()->clear_background();
     // The index on `_id` has the collation of the collection.
     const std::string& usual = present.front().collation();
     index.set_collation(
@@ -236,21 +249,25 @@ absl::Status ChooseIndexes(const Indexes& present, ValueView chosen, std::vector
                  : Error(Code::kIndexNotFound, "can't find index with key: ", document::ToRelaxedJson(chosen));
 }
 
+// Returns them as they were given.
+absl::StatusOr<std::vector<std::string_view>> ReadWantedIndexes(Command& command, Indexes* wanted) {
+  command.ReadCollection();
+  std::vector<std::string_view> specs = command.Statements("indexes");
+  const bool lenient = command.arguments.Flag("ignoreUnknownIndexOptions");
+  command.arguments.Ignore({"commitQuorum"});
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  for (const std::string_view spec : specs) {
+    TERRANE_ASSIGN_OR_RETURN(wanted->emplace_back(), ReadSpec(spec, lenient));
+  }
+  return specs;
+}
+
 }  // namespace
 
 Task CreateIndexes(Command& command) {
-  command.ReadCollection();
-  const std::vector<std::string_view> specs = command.Statements("indexes");
-  const bool lenient = command.arguments.Flag("ignoreUnknownIndexOptions");
-  command.arguments.Ignore({"commitQuorum"});
-  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes wanted;
-  for (const std::string_view spec : specs) {
-    absl::StatusOr<v1::Index> index = ReadSpec(spec, lenient);
-    if (!index.ok()) co_return index.status();
-    TERRANE_CO_RETURN_IF_ERROR(co_await CheckUniqueId(command, *index));
-    wanted.push_back(*std::move(index));
-  }
+  TERRANE_CO_ASSIGN_OR_RETURN(const auto specs, ReadWantedIndexes(command, &wanted));
+  for (const v1::Index& index : wanted) TERRANE_CO_RETURN_IF_ERROR(co_await CheckUniqueId(command, index));
   // Another client may drop the collection, and begin to create it again, before the indexes are registered.
   // The first attempt may also meet routes that still have a dropped collection.
   constexpr int kAttempts = 4;
@@ -264,9 +281,18 @@ Task CreateIndexes(Command& command) {
     if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
     if (status.ok()) status = co_await BuildIndexes(command, present, wanted, &command.reply);
 
+    if (status.ok()) NoteCreation(command, is_new);
     if (status.ok()) command.reply.Append("createdCollectionAutomatically", is_new);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }
+}
+
+absl::Status CheckCreateIndexes(Command& command, CheckDepth*) {
+  Indexes wanted;
+  TERRANE_ASSIGN_OR_RETURN(const auto specs, ReadWantedIndexes(command, &wanted));
+  for (const v1::Index& index : wanted)
+    TERRANE_RETURN_IF_ERROR(WithCode(document::IndexKey::Of(index).status(), Code::kCannotCreateIndex));
+  return CheckClustered(command, specs);
 }
 
 Task BuildIndex(Command& command, const v1::Index& index) {
@@ -285,13 +311,16 @@ Task ListIndexes(Command& command) {
   Indexes present;
   v1::CollectionOptions kind;
   const absl::Status status = co_await FetchListedIndexes(command, &present, &kind);
-  if (IsMissingCollection(status)) co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
+  bool is_hidden = false;
+  if (status.ok()) TERRANE_CO_RETURN_IF_ERROR(co_await IsUncommitted(command, command.collection, &is_hidden));
+  if (IsMissingCollection(status) || is_hidden)
+    co_return Error(Code::kNamespaceNotFound, "ns does not exist: ", command.collection);
   TERRANE_CO_RETURN_IF_ERROR(status);
   Documents specs;
   for (const v1::Index& index : present) {
     // mongorestore refuses a dump with two indexes on `_id`.
     if (&index != &present.front() && index.has_global() && index.key() == IdIndex().key()) continue;
-    std::string spec = &index == &present.front() ? SpecOfIdIndex(index, kind) : SpecOf(index);
+    std::string spec = &index == &present.front() ? SpecOfIdIndex(index, kind) : ListedSpecOf(index);
     if (!HasFailed(index) && !spec.empty()) specs.push_back(std::move(spec));
   }
   co_return co_await AnswerWithDocuments(command, specs, options);

@@ -61,7 +61,9 @@ absl::StatusOr<v1::Index> ReadSpec(std::string_view spec, bool ignore_unknown_op
   if (const auto seconds = fields.Count("expireAfterSeconds")) index.set_expire_after_seconds(*seconds);
   if (const auto seconds = FindDirect(spec, "expireAfterSeconds"); seconds && seconds->type() == Type::kNull)
     fields.Fail(Error(Code::kCannotCreateIndex, "expireAfterSeconds must be a number, not null"));
-  fields.Ignore({"v", "ns", "background", "dropDups", "storageEngine"});
+  if (const auto given = fields.Any("background"); given && given->type() == Type::kBool)
+    index.set_background(given->AsBool());
+  fields.Ignore({"v", "ns", "dropDups", "storageEngine"});
   index.set_prepare_unique(fields.Flag("prepareUnique"));
   const bool is_clustered = fields.Flag("clustered");
   if (fields.IsSet("wildcardProjection"))

@@ -1,6 +1,5 @@
 // create and collMod.
 #include <algorithm>
-#include <cmath>
 #include <span>
 
 #include "common/collection_name.h"
@@ -10,6 +9,7 @@
 #include "mongo/catalog/index_specs.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/rehearsal/checks.h"
 
 namespace terrane::mongo {
 
@@ -29,22 +29,9 @@ std::optional<Choice> ReadChoice(Arguments& arguments, std::string_view name, st
   return std::nullopt;
 }
 
-// Sizes often come from a calculation, so any number will do. It loses its fraction.
-std::optional<int64_t> ReadTruncated(Arguments& arguments, std::string_view name) {
-  const std::optional<ValueView> given = arguments.Any(name);
-  if (!given || !given->IsNumber()) return arguments.Count(name);
-  if (const std::optional<int64_t> whole = given->ToInt64()) return whole;
-  constexpr double kBeyondAllLimits = 1e18;
-  const double number = given->type() == Type::kDouble
-                            ? given->AsDouble()
-                            : std::strtod(document::DecimalToString(given->AsDecimal128()).c_str(), nullptr);
-  return std::isnan(number) ? 0 : static_cast<int64_t>(std::clamp(number, -kBeyondAllLimits, kBeyondAllLimits));
-}
-
 void ReadCap(Arguments& arguments, std::string_view bytes, std::string_view documents, v1::CollectionOptions* options) {
-  if (const auto size = ReadTruncated(arguments, bytes)) options->set_capped_bytes(*size);
-  if (const auto most = ReadTruncated(arguments, documents))
-    options->set_capped_documents(*most > 0 ? *most : INT32_MAX);
+  if (const auto size = arguments.Truncated(bytes)) options->set_capped_bytes(*size);
+  if (const auto most = arguments.Truncated(documents)) options->set_capped_documents(*most > 0 ? *most : INT32_MAX);
 }
 
 void ReadValidation(Arguments& arguments, v1::CollectionOptions* options) {
@@ -81,7 +68,7 @@ void ReadPreImages(Arguments& arguments, v1::CollectionOptions* options) {
 void ReadExpiry(Arguments& arguments, bool may_end, v1::CollectionOptions* options) {
   constexpr std::string_view kName = "expireAfterSeconds";
   const bool is_text = may_end && arguments.Any(kName).value_or(ValueView()).type() == Type::kString;
-  const std::optional<int64_t> seconds = is_text ? document::kNoExpiry : ReadTruncated(arguments, kName);
+  const std::optional<int64_t> seconds = is_text ? document::kNoExpiry : arguments.Truncated(kName);
   if (!seconds) return;
   if (is_text ? arguments.Text(kName) != "off" : *seconds < 0)
     arguments.Fail(Error(Code::kInvalidOptions, kName, " must be 0 or more", may_end ? ", or \"off\"" : ""));
@@ -170,7 +157,7 @@ absl::Status ReadIndexChange(Command& command, const std::vector<v1::Index>& ind
   Arguments fields("collMod.index", command.arguments.Document("index"));
   const std::string_view name = fields.Text("name"), key = fields.Document("keyPattern");
   if (fields.Any("hidden")) change->set_hidden(fields.Flag("hidden"));
-  if (const auto seconds = ReadTruncated(fields, "expireAfterSeconds"))
+  if (const auto seconds = fields.Truncated("expireAfterSeconds"))
     change->set_expire_after_seconds(std::min<int64_t>(*seconds, INT32_MAX));
   ReadUniqueChange(fields, change);
   TERRANE_RETURN_IF_ERROR(fields.Finish());
@@ -190,24 +177,50 @@ absl::Status ReadIndexChange(Command& command, const std::vector<v1::Index>& ind
   return absl::OkStatus();
 }
 
-}  // namespace
-
-Task Create(Command& command) {
+absl::StatusOr<v1::ConfigureCollectionRequest> ReadCreate(Command& command) {
   command.ReadCollection();
   v1::ConfigureCollectionRequest request;
-  v1::ConfigureCollectionResponse response;
   request.set_name(command.collection);
   request.set_create(true);
   *request.mutable_options() = ReadNewOptions(command);
   request.set_meta_index(request.options().has_time_series());
-  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
-  TERRANE_CO_RETURN_IF_ERROR(CheckNewName(command.collection));
-  TERRANE_CO_RETURN_IF_ERROR(WithCode(CheckCollectionName(command.collection), Code::kInvalidNamespace));
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_RETURN_IF_ERROR(CheckNewName(command.collection));
+  TERRANE_RETURN_IF_ERROR(WithCode(CheckCollectionName(command.collection), Code::kInvalidNamespace));
+  return request;
+}
+
+// Without the change of an index.
+absl::StatusOr<v1::ConfigureCollectionRequest> ReadCollMod(Command& command) {
+  Arguments& arguments = command.arguments;
+  command.ReadCollection();
+  v1::ConfigureCollectionRequest request;
+  request.set_name(command.collection);
+  v1::CollectionOptions& options = *request.mutable_options();
+  ReadValidation(arguments, &options);
+  ReadView(command, &options);
+  ReadCap(arguments, "cappedSize", "cappedMax", &options);
+  if (arguments.Any("changeStreamPreAndPostImages")) ReadPreImages(arguments, &options);
+  arguments.Document("index");
+  ReadBucketChange(arguments, &options);
+  ReadExpiry(arguments, /*may_end=*/true, &options);
+  arguments.Flag("dryRun");
+  TERRANE_RETURN_IF_ERROR(arguments.Finish());
+  if (document::HasKindOrExpiry(options)) TERRANE_RETURN_IF_ERROR(NeedsVersion02(command, kKindsOfCollections));
+  return request;
+}
+
+}  // namespace
+
+Task Create(Command& command) {
+  TERRANE_CO_ASSIGN_OR_RETURN(v1::ConfigureCollectionRequest request, ReadCreate(command));
+  v1::ConfigureCollectionResponse response;
   // MongoDB's manual says to do that for a larger profile. A stored collection would hide it.
   if (IsProfile(command.collection) && request.options().has_capped_bytes()) co_return absl::OkStatus();
   Task creation =
       request.options().ByteSizeLong() == 0 ? CreateUnsharded(command) : ChangeCollections(command, request, &response);
   const absl::Status status = co_await std::move(creation);
+  NoteCreation(command, status.ok());
   if (!absl::IsAlreadyExists(status)) co_return status;
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   if (SameKey(proxy::OptionsOf(*KnownOptions(command)).Finish(), proxy::OptionsOf(request.options()).Finish()))
@@ -218,22 +231,11 @@ Task Create(Command& command) {
 
 Task CollMod(Command& command) {
   Arguments& arguments = command.arguments;
-  command.ReadCollection();
-  v1::ConfigureCollectionRequest request;
+  TERRANE_CO_ASSIGN_OR_RETURN(v1::ConfigureCollectionRequest request, ReadCollMod(command));
   v1::ConfigureCollectionResponse response;
-  request.set_name(command.collection);
   v1::CollectionOptions& options = *request.mutable_options();
-  ReadValidation(arguments, &options);
-  const bool validates = options.ByteSizeLong() > 0;
-  ReadView(command, &options);
-  ReadCap(arguments, "cappedSize", "cappedMax", &options);
-  if (arguments.Any("changeStreamPreAndPostImages")) ReadPreImages(arguments, &options);
-  arguments.Document("index");
-  ReadBucketChange(arguments, &options);
-  ReadExpiry(arguments, /*may_end=*/true, &options);
+  const bool validates = options.has_validator() || options.has_validation_level() || options.has_validation_action();
   const bool is_dry_run = arguments.Flag("dryRun");
-  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  if (document::HasKindOrExpiry(options)) TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, kKindsOfCollections));
   if (validates) {  // MongoDB lists both from now on
     TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
     const auto old = KnownOptions(command);
@@ -249,7 +251,19 @@ Task CollMod(Command& command) {
     co_return Error(Code::kInvalidOptions, "dryRun needs a change of an index with unique: true");
   if (request.index().unique()) TERRANE_CO_RETURN_IF_ERROR(co_await RefuseDuplicates(command, request));
   if (is_dry_run) co_return absl::OkStatus();
+  request.set_always_announced(command.FollowsMongoDb());
   co_return co_await ChangeCollections(command, request, &response);
+}
+
+absl::Status CheckCreate(Command& command, CheckDepth*) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ConfigureCollectionRequest request, ReadCreate(command));
+  return CheckQueriesIn(request.options());
+}
+
+absl::Status CheckCollMod(Command& command, CheckDepth* depth) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ConfigureCollectionRequest request, ReadCollMod(command));
+  if (command.arguments.Any("index")) *depth = CheckDepth::kName;
+  return CheckQueriesIn(request.options());
 }
 
 }  // namespace terrane::mongo

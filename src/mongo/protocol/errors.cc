@@ -8,6 +8,7 @@
 #include "common/error_kind.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
+#include "mongo/protocol/mistake_codes.h"
 #include "rpc/status.h"
 
 namespace terrane::mongo {
@@ -56,6 +57,14 @@ void AppendDuplicate(const v1::ErrorDetail::Duplicate& duplicate, std::string_vi
 absl::Status WithCode(absl::Status status, Code code) {
   status.SetPayload(kCodePayload, absl::Cord(StrCat(static_cast<int32_t>(code))));
   return status;
+}
+
+absl::Status WithCodeOfMistake(absl::Status error) {
+  if (!absl::IsInvalidArgument(error) || error.GetPayload(kCodePayload)) return error;
+  const std::optional<Mistake> mistake = MistakeOf(error);
+  const std::optional<Code> code = mistake ? CodeOfMistake(*mistake) : std::nullopt;
+  if (!code) return error;
+  return WithCode(std::move(error), *code);
 }
 
 absl::Status WithFields(absl::Status error, const Builder& fields) {

@@ -17,6 +17,9 @@ absl::Status Error(Code code, Args&&... args) {
   return WithCode(InvalidArgument(std::forward<Args>(args)...), code);
 }
 
+// Gives an error without a code that of its mistake (common/mistake.h). Version 0.1 has only the general ones.
+absl::Status WithCodeOfMistake(absl::Status error);
+
 // Returns the error with further fields for its answer.
 absl::Status WithFields(absl::Status error, const Builder& fields);
 

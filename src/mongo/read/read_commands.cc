@@ -9,6 +9,7 @@
 #include "mongo/read/find_options.h"
 #include "mongo/read/local_pipeline.h"
 #include "mongo/read/reading.h"
+#include "mongo/read/returned_keys.h"
 #include "mongo/read/tailing.h"
 #include "mongo/variables.h"
 #include "proxy/pipeline/distinct_pipeline.h"
@@ -38,13 +39,16 @@ Task Find(Command& command) {
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   const bool tails = arguments.Flag("tailable"), awaits = arguments.Flag("awaitData");
   if (awaits && !tails) arguments.Fail(Error(Code::kFailedToParse, "awaitData needs tailable"));
-  if (tails || FirstField(find.sort()).name == document::kInsertionField) arguments.Refuse({"min", "max"});
-  arguments.Refuse({"returnKey", "showRecordId"});
+  if (tails || FirstField(find.sort()).name == document::kInsertionField) arguments.Refuse({"min", "max", "returnKey"});
+  // In MongoDB too, keys come without the id of their record.
+  const bool returns_keys = arguments.IsSet("returnKey") && arguments.Flag("returnKey");
+  returns_keys ? arguments.Ignore({"showRecordId"}) : arguments.Refuse({"showRecordId"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
   if (tails) co_return co_await AnswerWithTail(command, find, options, awaits);
   if (!find.hint().empty() || !find.search().hint_key().empty())
     TERRANE_CO_RETURN_IF_ERROR(co_await OpenForHint(command, &find));
   if (!find.sort().empty()) TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, find.mutable_sort()));
+  if (returns_keys) co_return co_await AnswerWithKeys(command, find, options);
   co_return co_await AnswerWithFind(command, find, options);
 }
 
@@ -81,7 +85,8 @@ Task Count(Command& command) {
   Arguments& arguments = command.arguments;
   command.ReadCollection();
   v1::FindRequest find;
-  find.set_filter(ReadCollation(arguments).InFilter(arguments.Document("query")));
+  const std::string filter = Variables(command.variables, &arguments).InFilter(arguments.Document("query"));
+  find.set_filter(ReadCollation(arguments).InFilter(filter));
   ReadCountOptions(arguments, &find);
   const CursorOptions options{.search = ReadSearchOptions(command, arguments)};
   arguments.Ignore({"fields"});
@@ -100,8 +105,8 @@ Task Distinct(Command& command) {
   Arguments& arguments = command.arguments;
   command.ReadCollection();
   arguments.Require("key");
-  const absl::StatusOr<std::string> pipeline =
-      proxy::DistinctPipeline(arguments.Text("key"), arguments.Document("query"));
+  const std::string filter = Variables(command.variables, &arguments).InFilter(arguments.Document("query"));
+  const absl::StatusOr<std::string> pipeline = proxy::DistinctPipeline(arguments.Text("key"), filter);
   arguments.Fail(pipeline.status());
   CursorOptions options{.search = ReadSearchOptions(command, arguments)};
   options.search.set_distinct(std::string(arguments.Text("key")));

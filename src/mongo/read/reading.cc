@@ -17,7 +17,9 @@
 #include "mongo/read/find_options.h"
 #include "mongo/read/local_pipeline.h"
 #include "mongo/read/tailing.h"
+#include "mongo/server/system_collections.h"
 #include "mongo/sharding/config_collections.h"
+#include "mongo/users/user_lookup.h"
 #include "query/pipeline.h"
 
 namespace terrane::mongo {
@@ -31,6 +33,7 @@ Results& NewResults(const Command& command, Cursor* cursor) {
   cursor->results = std::make_shared<Results>(&shared.cursor_memory, &shared.statements);
   cursor->results->call().Attach(cursor->snapshot);
   cursor->results->call().SetId(command.call().id());
+  cursor->results->call().SetUserRoles(command.call().user_roles());
   cursor->results->call().waivers() = command.call().waivers();
   return *cursor->results;
 }
@@ -256,7 +259,10 @@ bool ReachesOtherCollections(std::string_view stages) {
 
 // A collection that no shard stores shows the cluster or the profile, or is empty.
 Task MakeUnstored(Command& command, Documents* documents) {
+  if (ShowsUsersOrRoles(command)) co_return co_await ReadUsersOrRoles(command, documents);
   if (IsConfig(command.collection)) co_return co_await ReadConfig(command, documents);
+  if (command.collection.starts_with("local.") && !IsProfile(command.collection))
+    co_return ReadLocalCollection(command, documents);
   if (IsProfile(command.collection))
     *documents = command.shared.profiler.EntriesOf(access::DatabaseIn(command.collection));
   if (documents->empty()) co_return absl::OkStatus();
@@ -276,6 +282,7 @@ void AppendBatch(Command& command, std::string_view name, const Documents& docum
 }
 
 void AppendBatch(Command& command, std::string_view name, std::span<const std::string_view> documents, int64_t id) {
+  command.NoteBatch(id, std::ssize(documents));
   const auto head = [](Type type, std::string_view field, std::string* out) {
     document::AppendElementHead(static_cast<uint8_t>(type), field, out);
   };
@@ -326,7 +333,9 @@ Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorO
   const absl::Status status = co_await std::move(stored);
   if (!IsMissingCollection(status)) co_return status;
   ArrayBuilder stages = StagesOfFind(find);
-  if ((IsConfig(command.collection) || IsProfile(command.collection)) && !find.projection().empty())
+  if ((IsConfig(command.collection) || IsProfile(command.collection) || ShowsUsersOrRoles(command) ||
+       command.collection == "local.system.replset") &&
+      !find.projection().empty())
     stages.Add(Builder().AppendDocument("$project", find.projection()));
   const std::string pipeline = PipelineOfFind(find, stages);
   Documents documents;
@@ -392,10 +401,12 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   }
   access::ContinueQuery(command.call(), cursor->shape);
   if (cursor->tail != nullptr) co_return co_await AnswerWithMoreOfTail(command, id, cursor->tail.get(), batch_size);
-  Batch batch{.most_documents = batch_size};
+  Batch batch{.most_documents = batch_size,
+              .is_streamed = command.request.allows_more_answers && !cursor->in_transaction};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
   if (status.ok()) status = co_await FillBatch(command, cursor, &batch);
   const bool stays_open = status.ok() && cursor->results != nullptr;
+  command.repeats = stays_open && batch.is_streamed;
   if (stays_open) {
     cursors.GiveBack(id, Clock::System()->Now());
   } else {
@@ -432,6 +443,19 @@ Task ReadEach(Command& command, std::string_view pipeline, const std::function<b
     TERRANE_CO_RETURN_IF_ERROR(co_await FillBatch(command, &cursor, &batch));
   }
   co_return absl::OkStatus();
+}
+
+Task ReadBatches(Command& command, std::string_view pipeline, const std::function<Task(const Batch&)>& take) {
+  const StartCursor start = StartPipeline(command, PipelineRequest(command, pipeline, CursorOptions()));
+  Cursor cursor;
+  Batch batch{.most_bytes = kSmallBatchBytes};
+  TERRANE_CO_RETURN_IF_ERROR(co_await FillFirstBatch(command, start, &cursor, &batch));
+  while (true) {
+    if (!batch.documents.empty()) TERRANE_CO_RETURN_IF_ERROR(co_await take(batch));
+    if (cursor.results == nullptr) co_return absl::OkStatus();
+    batch.Clear();
+    TERRANE_CO_RETURN_IF_ERROR(co_await FillBatch(command, &cursor, &batch));
+  }
 }
 
 }  // namespace terrane::mongo

@@ -38,7 +38,8 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
     if (page.taken && WantsMore()) taken.push_back(std::exchange(page.taken, nullptr));
   }
   // A full batch waits too, so that the client learns of the end without another request.
-  const Filled filled = !pages_.empty() ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
+  const bool can_leave = !pages_.empty() || (batch->is_streamed && full());
+  const Filled filled = can_leave ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
   lock.unlock();
   for (const auto& then : taken) then(true);
   return filled;

@@ -25,6 +25,7 @@ struct Batch {
   int64_t most_documents = INT64_MAX;
   size_t most_bytes = size_t{16} << 20;  // the first document may have more
   bool may_be_short = true;              // the client fetches the rest later
+  bool is_streamed = false;              // the next batch follows without a request
   std::vector<std::string_view> documents;
   std::vector<std::shared_ptr<const PackedStrings>> pages;  // in which they lie
   size_t bytes = 0;

@@ -10,6 +10,7 @@
 #include "mongo/admin.h"
 #include "mongo/catalog/id_index.h"
 #include "mongo/read/find_options.h"
+#include "mongo/rehearsal/checks.h"
 #include "proxy/write/write_list.h"
 
 namespace terrane::mongo {
@@ -50,6 +51,11 @@ absl::Status CheckId(const Statement& statement) {
   return absl::OkStatus();
 }
 
+absl::Status MistakeIn(const Writes& writes, size_t place) {
+  const auto found = writes.mistakes.find(place);
+  return found != writes.mistakes.end() ? found->second : CheckId(writes.statements[place]);
+}
+
 class Writer {
  public:
   Writer(Command* command, const Writes& writes, WriteTally* tally)
@@ -73,15 +79,12 @@ class Writer {
     for (; !finished(); ++next_) {
       absl::Status wrong = MistakeOf(next_);
       wrong.Update(CheckChange(FilterOf(statements_[next_]), statements_[next_].update().update()));
-      if (!wrong.ok()) tally_.Fail(next_, wrong);
+      if (!wrong.ok()) tally_.Fail(next_, command_.WithChosenCode(wrong));
     }
   }
 
  private:
-  absl::Status MistakeOf(size_t place) const {
-    const auto found = writes_.mistakes.find(place);
-    return found != writes_.mistakes.end() ? found->second : CheckId(statements_[place]);
-  }
+  absl::Status MistakeOf(size_t place) const { return MistakeIn(writes_, place); }
 
   Task Run(std::span<const Statement> part) {
     const std::string only_id = Object("_id", 1).Finish();
@@ -144,7 +147,7 @@ class Writer {
   absl::Status EndOne(const absl::Status& status) {
     if (!status.ok()) {
       if (IsMissingCollection(status) || IsRetryable(CodeOf(status))) return status;
-      tally_.Fail(next_, status);
+      tally_.Fail(next_, command_.WithChosenCode(status));
     }
     ++next_;
     return absl::OkStatus();
@@ -160,7 +163,7 @@ class Writer {
     } else if (!outcome.status.ok()) {
       if ((command_.transaction_number || command_.cancelled()) && IsRetryable(CodeOf(outcome.status)))
         return outcome.status;
-      tally_.Fail(next_, outcome.status, statement.insert());
+      tally_.Fail(next_, command_.WithChosenCode(outcome.status), statement.insert());
     } else if (statement.has_insert()) {
       tally_.CountInserts(1);
     } else if (statement.has_remove()) {
@@ -230,6 +233,17 @@ absl::Status CheckChange(std::string_view filter, std::string_view update) {
   if (!filter.empty()) TERRANE_RETURN_IF_ERROR(document::Filter::Parse(filter, /*now_ms=*/1).status());
   if (update.empty()) return absl::OkStatus();
   return document::ParseUpdateRequest(update).status();
+}
+
+absl::Status CheckPlans(const Command& command, const Writes& writes, CheckDepth* depth) {
+  for (size_t place = 0; place < writes.statements.size(); ++place) {
+    TERRANE_RETURN_IF_ERROR(MistakeIn(writes, place));
+    proxy::ListedStatement statement = proxy::StatementOf(writes.statements[place]);
+    statement.returns = writes.sorts.contains(place);
+    if (statement.returns) statement.sort = writes.sorts.at(place);
+    TERRANE_RETURN_IF_ERROR(CheckPlan(command, std::move(statement), depth));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -243,8 +243,11 @@ class ChangeMerge {
     event.Append("ns", NamespaceOf(name.name()));
     if (!name.dropped()) event.Append("to", NamespaceOf(name.renamed_to()));
     AddUuid(name.collection_id(), &event);
-    if (round_.expanded && !name.dropped())
-      event.Append("operationDescription", Builder().Append("to", NamespaceOf(name.renamed_to())));
+    if (round_.expanded && !name.dropped()) {
+      Builder description = Builder().Append("to", NamespaceOf(name.renamed_to()));
+      if (name.dropped_target() != 0) description.Append("dropTarget", UuidOf(CollectionId(name.dropped_target())));
+      event.Append("operationDescription", description);
+    }
     return Deliver(position, name.collection_id(), event.Finish());
   }
 
