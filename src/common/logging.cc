@@ -178,6 +178,10 @@ void SetLogWriter(OwnLogWriter* writer) {
   own_log_writer = writer;
 }
 
+OwnLogWriter* LogWriterOfProcess() {
+  return own_log_writer;
+}
+
 bool LogEnabled(LogLevel level) {
   return Logger()->should_log(ToSpdlog(level));
 }

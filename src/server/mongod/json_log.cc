@@ -54,12 +54,9 @@ class JsonLog final : public OwnLogWriter {
 
   void Write(LogLevel level, std::string_view component, std::string_view message, LogFields fields) override {
     constexpr int kPriorities[] = {LOG_DEBUG, LOG_INFO, LOG_WARNING, LOG_ERR, LOG_CRIT};
-    const std::string line = JsonLine(level, component, message, fields) + "\n";
-    if (place_.syslog) return syslog(kPriorities[static_cast<int>(level)], "%s", line.c_str());
-    const std::lock_guard lock(mutex_);
-    std::fputs(line.c_str(), stream_);
-    std::fflush(stream_);
+    Put(kPriorities[static_cast<int>(level)], JsonLine(level, component, message, fields));
   }
+  void WriteLine(std::string_view line) override { Put(LOG_INFO, std::string(line)); }
 
   absl::Status Rotate() override { return Open(/*renames=*/!place_.reopens); }
 
@@ -80,6 +77,13 @@ class JsonLog final : public OwnLogWriter {
   }
 
  private:
+  void Put(int priority, const std::string& line) {
+    if (place_.syslog) return syslog(priority, "%s", line.c_str());
+    const std::lock_guard lock(mutex_);
+    std::fprintf(stream_, "%s\n", line.c_str());
+    std::fflush(stream_);
+  }
+
   const LogPlace place_;
   std::mutex mutex_;
   std::FILE* stream_ = stdout;

@@ -149,6 +149,7 @@ absl::Status ChooseLimits(const Options& options, Settings* settings) {
   if (const auto slow_ms = options.Number("operationProfiling.slowOpThresholdMs")) {
     shard.slow_request = std::chrono::milliseconds(std::max<int64_t>(static_cast<int64_t>(*slow_ms), 1));
     settings->node.proxy.limits.slow_request = shard.slow_request;
+    settings->all_are_slow = *slow_ms <= 0;
   }
   if (const auto most = options.Number("net.maxIncomingConnections"))
     settings->gateway.max_connections = static_cast<int64_t>(*most);

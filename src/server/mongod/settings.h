@@ -24,6 +24,7 @@ struct Settings {
   std::optional<bool> allows_sha1;  // nullopt: as the cluster has it
   int profile_level = 0;
   double sample_rate = 1;
+  bool all_are_slow = false;                      // --slowms 0, which for the node would mean none
   std::map<std::string, std::string> parameters;  // for the gateway
   std::vector<std::string> without_effect;        // names of options
   std::string parsed;                             // BSON of the options

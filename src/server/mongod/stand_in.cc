@@ -147,6 +147,7 @@ absl::Status StandIn::StartGateway(const Membership& membership) {
   shared.profiler.SetSampleRate(settings_.sample_rate);
   if (!options.replica_set.empty()) set_.emplace(&settings_, membership, node_.get(), &shared);
   gateway_->Serve(node_->proxy());
+  if (settings_.all_are_slow) shared.proxy.guard->operations().SetSlowFrom(std::chrono::milliseconds(0));
   for (const auto& [name, value] : settings_.parameters) TERRANE_RETURN_IF_ERROR(ApplyParameter(shared, name, value));
   if (set_) set_->Start();
   return absl::OkStatus();
