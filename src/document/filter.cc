@@ -403,6 +403,8 @@ absl::StatusOr<NodePtr> ParseOuterOperator(const Field& field, const Expressions
       std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
     return InvalidArgument("filter operator ", field.name, " needs a field: {\"FIELD\": {\"", field.name, "\": ..}}");
   }
+  if (field.name == "$where")
+    return Invalid(ErrorKind::kJavaScriptFilter, "filter operator $where is not supported; use $expr, not JavaScript");
   return InvalidArgument("filter operator ", field.name, " is not supported");
 }
 

@@ -1,5 +1,8 @@
 #include "mongo/arguments.h"
 
+#include <algorithm>
+#include <cmath>
+
 #include "document/extended_json.h"
 #include "mongo/protocol/wire.h"
 
@@ -67,6 +70,17 @@ std::optional<int64_t> Arguments::Count(std::string_view name) {
     WrongType(name, *value, "a number");
   }
   return std::nullopt;
+}
+
+std::optional<int64_t> Arguments::Truncated(std::string_view name) {
+  const std::optional<ValueView> given = Any(name);
+  if (!given || !given->IsNumber()) return Count(name);
+  if (const std::optional<int64_t> whole = given->ToInt64()) return whole;
+  constexpr double kBeyondAllLimits = 1e18;
+  const double number = given->type() == Type::kDouble
+                            ? given->AsDouble()
+                            : std::strtod(document::DecimalToString(given->AsDecimal128()).c_str(), nullptr);
+  return std::isnan(number) ? 0 : static_cast<int64_t>(std::clamp(number, -kBeyondAllLimits, kBeyondAllLimits));
 }
 
 std::string_view Arguments::Text(std::string_view name) {

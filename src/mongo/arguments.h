@@ -23,6 +23,8 @@ class Arguments {
   bool Flag(std::string_view name, bool otherwise = false);
   // A whole number that is not negative.
   std::optional<int64_t> Count(std::string_view name);
+  // Sizes often come from a calculation, so any number will do. It loses its fraction.
+  std::optional<int64_t> Truncated(std::string_view name);
   // These three return an empty view if the field is missing. Document also does so for {}.
   std::string_view Text(std::string_view name);
   std::string_view Document(std::string_view name);

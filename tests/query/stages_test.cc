@@ -105,7 +105,8 @@ TEST(StagesTest, StagesThatChangeADocument) {
 
 TEST(StagesTest, ErrorsNameStageAndField) {
   CheckPipelines({
-      {"[]", R"([{"$match": {}}, {"$search": "$a"}])", "stage 2, $search: is not supported"},
+      {"[]", R"([{"$match": {}}, {"$search": "$a"}])",
+       "stage 2, $search: is not supported; to search for words, use a text index and $text"},
       {"[]", "[5]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", "[{}]", R"(stage 1 must be an object with the name of a stage, such as {"$match": {}})"},
       {"[]", R"([{"$limit": 1, "$skip": 1}])", "stage 1 must have one field, but has '$limit' and '$skip'"},
@@ -125,7 +126,7 @@ TEST(StagesTest, ErrorsNameStageAndField) {
       {"[]", R"([{"$group": {"n": {"$sum": 1}}}])",
        "stage 1, $group: lacks the field '_id', which names the groups; null makes one group of all documents"},
       {"[]", R"([{"$group": {"_id": 1, "n": {"$accumulator": 1}}}])",
-       "stage 1, $group: field 'n': accumulator $accumulator is not supported"},
+       "stage 1, $group: field 'n': accumulator $accumulator is not supported; use $push and $reduce, not JavaScript"},
       {"[]", R"([{"$group": {"_id": 1, "n": 1}}])",
        "stage 1, $group: field 'n': needs an accumulator such as {\"$sum\": 1}, not a value of type int"},
       {"[]", R"([{"$group": {"_id": 1, "n": {"$sum": 1, "$avg": 1}}}])",

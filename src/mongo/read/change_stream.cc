@@ -7,6 +7,7 @@
 #include "mongo/admin.h"
 #include "mongo/collations.h"
 #include "mongo/protocol/cluster_time.h"
+#include "mongo/rehearsal/checks.h"
 #include "proxy/changes/change_position.h"
 #include "proxy/changes/change_streams.h"
 #include "proxy/changes/event_fragments.h"
@@ -150,6 +151,7 @@ Task ReadChangeBatch(Command& command, int64_t batch_size, v1::ReadChangesReques
 }
 
 void AppendChangeBatch(Command& command, std::string_view name, const v1::ReadChangesResponse& page, int64_t id) {
+  command.NoteBatch(id, page.events_size());
   ArrayBuilder events;
   for (const v1::ChangeEvent& event : page.events()) events.AddDocument(event.document());
   Builder cursor = Object(name, events);
@@ -206,6 +208,11 @@ Task AnswerWithMoreChanges(Command& command, int64_t id, Cursor* cursor, int64_t
   }
   if (status.ok()) AppendChangeBatch(command, "nextBatch", page, stays_open ? id : 0);
   co_return status;
+}
+
+absl::Status CheckChangeStream(const Command& command, std::string_view pipeline) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ReadChangesRequest request, RequestOfStream(command, pipeline));
+  return CheckStagesOfStream(request.pipeline());
 }
 
 }  // namespace terrane::mongo

@@ -38,6 +38,8 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size);
 Task ReadAll(Command& command, std::string_view pipeline, const CursorOptions& options, Documents* results);
 // The same for any number of results, while `take` returns true. The collection must exist.
 Task ReadEach(Command& command, std::string_view pipeline, const std::function<bool(std::string_view)>& take);
+// The same for a taker that may wait.
+Task ReadBatches(Command& command, std::string_view pipeline, const std::function<Task(const Batch&)>& take);
 
 // For `atClusterTime` in the answer to a read at a snapshot.
 Value SnapshotTimeOf(const Command& command);

@@ -6,8 +6,6 @@ namespace terrane::mongo {
 namespace {
 
 absl::Status ReadEndOfTransaction(Command& command) {
-  if (command.request.database != "admin")
-    return Error(Code::kUnauthorized, command.name, " may only be run against the admin database.");
   if (!command.transaction_id || command.starts_transaction)
     return Error(Code::kInvalidOptions, command.name, " must be run within a transaction");
   command.arguments.Ignore({"recoveryToken"});

@@ -2,8 +2,10 @@
 #include <utility>
 
 #include "mongo/commands.h"
+#include "mongo/monitoring/counting.h"
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/reading.h"
+#include "mongo/rehearsal/checks.h"
 #include "mongo/sharding/config_writes.h"
 #include "mongo/write/writing.h"
 
@@ -39,8 +41,6 @@ absl::Status AddBulkOperation(std::string_view verb, Arguments& operation, Varia
 }
 
 absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
-  if (command.request.database != "admin")
-    return Error(Code::kUnauthorized, "bulkWrite runs only on the database admin");
   TERRANE_ASSIGN_OR_RETURN(const auto collections, ReadBulkCollections(command));
   TERRANE_RETURN_IF_ERROR(command.arguments.status());
   Variables variables(command.variables, &command.arguments);
@@ -67,6 +67,24 @@ absl::Status ReadBulkRuns(Command& command, std::vector<BulkRun>* runs) {
   for (BulkRun& run : *runs) AskForErrors(command, &run.writes);
   for (const BulkRun& run : *runs) TERRANE_RETURN_IF_ERROR(CheckRetryable(command, run.writes));
   return absl::OkStatus();
+}
+
+struct BulkOptions {
+  bool ordered = true;
+  bool errors_only = false;
+  CursorOptions cursor;
+};
+
+absl::StatusOr<BulkOptions> ReadBulkWrite(Command& command, std::vector<BulkRun>* runs) {
+  TERRANE_RETURN_IF_ERROR(ReadBulkRuns(command, runs));
+  BulkOptions options{.ordered = command.arguments.Flag("ordered", true) || command.transaction != nullptr,
+                      .errors_only = command.arguments.Flag("errorsOnly"),
+                      .cursor = ReadCursorOptions(command, kMaxStatements)};
+  command.ReadTimestampBypass();
+  command.ReadBypass();
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  for (const BulkRun& run : *runs) TERRANE_RETURN_IF_ERROR(command.RequireWrite(run.collection, ActionsOf(run.writes)));
+  return options;
 }
 
 class BulkAnswer {
@@ -125,21 +143,14 @@ class BulkAnswer {
 }  // namespace
 
 Task BulkWrite(Command& command) {
-  Arguments& arguments = command.arguments;
   std::vector<BulkRun> runs;
-  TERRANE_CO_RETURN_IF_ERROR(ReadBulkRuns(command, &runs));
-  const bool ordered = arguments.Flag("ordered", true) || command.transaction != nullptr;
-  BulkAnswer answer(arguments.Flag("errorsOnly"));
-  const CursorOptions options = ReadCursorOptions(command, kMaxStatements);
-  command.ReadTimestampBypass();
-  command.ReadBypass();
-  TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  for (const BulkRun& run : runs)
-    TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(run.collection, ActionsOf(run.writes)));
+  TERRANE_CO_ASSIGN_OR_RETURN(const BulkOptions options, ReadBulkWrite(command, &runs));
+  BulkAnswer answer(options.errors_only);
   for (const BulkRun& run : runs) {
     command.collection = run.collection;
-    WriteTally tally(run.collection, ordered);
+    WriteTally tally(run.collection, options.ordered);
     tally.KeepOutcomes(run.writes.statements.size());
+    const CountedWrites counted(command, run.writes, tally);
     const auto write = ShowsCluster(command) ? WriteConfig : RunWrites;
     TERRANE_CO_RETURN_IF_ERROR(co_await write(command, run.writes, &tally));
     answer.Add(run, tally);
@@ -148,7 +159,17 @@ Task BulkWrite(Command& command) {
   }
   command.collection = "admin.$cmd.bulkWrite";
   answer.AppendSums(&command.reply);
-  co_return co_await AnswerWithDocuments(command, answer.results(), options);
+  co_return co_await AnswerWithDocuments(command, answer.results(), options.cursor);
+}
+
+absl::Status CheckBulkWrite(Command& command, CheckDepth* depth) {
+  std::vector<BulkRun> runs;
+  TERRANE_RETURN_IF_ERROR(ReadBulkWrite(command, &runs).status());
+  for (const BulkRun& run : runs) {
+    command.collection = run.collection;
+    TERRANE_RETURN_IF_ERROR(CheckPlans(command, run.writes, depth));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::mongo

@@ -6,8 +6,10 @@
 #include "mongo/catalog/id_index.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
+#include "mongo/monitoring/counting.h"
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/find_options.h"
+#include "mongo/rehearsal/checks.h"
 #include "mongo/sharding/config_writes.h"
 #include "mongo/variables.h"
 #include "mongo/write/writing.h"
@@ -34,21 +36,38 @@ absl::Status ReadDelete(std::string_view bson, Variables& variables, Writes* wri
   return AddDelete(statement, "q", limit == 0, variables, writes);
 }
 
-Task WriteStatements(Command& command, std::string_view field,
-                     absl::Status (*read)(std::string_view, Variables&, Writes*)) {
+using StatementReader = absl::Status (*)(std::string_view, Variables&, Writes*);
+
+// Returns the statements as they were given.
+absl::StatusOr<std::vector<std::string_view>> ReadWrites(Command& command, std::string_view field, StatementReader read,
+                                                         Writes* writes) {
   command.ReadCollection();
   Variables variables(command.variables, &command.arguments);
-  const std::vector<std::string_view> given = command.Statements(field);
-  Writes writes{.in_index_order = command.FollowsMongoDb()};
-  writes.statements.reserve(given.size());
-  for (const std::string_view one : given) TERRANE_CO_RETURN_IF_ERROR(read(one, variables, &writes));
-  AskForErrors(command, &writes);
-  WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
+  std::vector<std::string_view> given = command.Statements(field);
+  writes->in_index_order = command.FollowsMongoDb();
+  writes->statements.reserve(given.size());
+  for (const std::string_view one : given) TERRANE_RETURN_IF_ERROR(read(one, variables, writes));
+  AskForErrors(command, writes);
+  command.arguments.Flag("ordered");
   command.ReadTimestampBypass();
   command.ReadBypass();
-  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
-  TERRANE_CO_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(writes)));
+  TERRANE_RETURN_IF_ERROR(command.arguments.Finish());
+  TERRANE_RETURN_IF_ERROR(command.RequireWrite(command.collection, ActionsOf(*writes)));
+  return given;
+}
+
+absl::Status CheckStatements(Command& command, std::string_view field, StatementReader read, CheckDepth* depth) {
+  Writes writes;
+  TERRANE_RETURN_IF_ERROR(ReadWrites(command, field, read, &writes).status());
+  return CheckPlans(command, writes, depth);
+}
+
+Task WriteStatements(Command& command, std::string_view field, StatementReader read) {
+  Writes writes;
+  TERRANE_CO_ASSIGN_OR_RETURN(const auto given, ReadWrites(command, field, read, &writes));
+  WriteTally tally(command.collection, command.arguments.Flag("ordered", true) || command.transaction != nullptr);
   TERRANE_CO_RETURN_IF_ERROR(command.CheckBlocks(given));
+  const CountedWrites counted(command, writes, tally);
   const auto write = ShowsCluster(command) ? WriteConfig : RunWrites;
   TERRANE_CO_RETURN_IF_ERROR(co_await write(command, writes, &tally));
   if (command.transaction != nullptr && tally.stopped()) command.transaction->Fail(tally.first_error());
@@ -122,12 +141,33 @@ Task FindAndModify(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(status);
 
   const bool upserted = !response.upserted_id().empty();
+  command.shared.counters.Add(Counter::kInserted, upserted ? 1 : 0);
+  command.shared.counters.Add(Counter::kUpdated, response.modified());
+  command.shared.counters.Add(Counter::kDeleted, response.deleted());
   Builder outcome = Object("n", upserted || response.matched() + response.deleted() > 0 ? 1 : 0);
   if (!request.remove()) outcome.Append("updatedExisting", response.matched() > 0);
   if (upserted) outcome.Append("upserted", FirstField(response.upserted_id()).value);
   command.reply.Append("lastErrorObject", outcome);
   command.reply.Append("value", response.found() ? ValueView(Type::kDocument, response.document()) : ValueView());
   co_return absl::OkStatus();
+}
+
+absl::Status CheckInsert(Command& command, CheckDepth* depth) {
+  return CheckStatements(command, "documents", ReadInsert, depth);
+}
+
+absl::Status CheckUpdate(Command& command, CheckDepth* depth) {
+  return CheckStatements(command, "updates", ReadUpdate, depth);
+}
+
+absl::Status CheckDelete(Command& command, CheckDepth* depth) {
+  return CheckStatements(command, "deletes", ReadDelete, depth);
+}
+
+absl::Status CheckFindAndModify(Command& command, CheckDepth* depth) {
+  v1::FindAndModifyRequest request;
+  TERRANE_RETURN_IF_ERROR(ReadFindAndModify(command, &request));
+  return CheckPlan(command, proxy::StatementOf(request), depth);
 }
 
 }  // namespace terrane::mongo

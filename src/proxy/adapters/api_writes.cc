@@ -89,14 +89,8 @@ Task<> RunRequest(StatementContext context, const v1::DeleteManyRequest& request
 
 Task<> RunRequest(StatementContext context, const v1::FindAndModifyRequest& request,
                   v1::FindAndModifyResponse* response) {
-  ListedStatement statement{.update = request.has_replacement() ? request.replacement() : request.update(),
-                            .returns = true,
-                            .returns_new = request.return_new(),
-                            .projection = request.projection(),
-                            .sort = request.sort(),
-                            .error = CheckChangeOf(request)};
-  if (request.has_replacement()) statement.kind = v1::WriteStatement::REPLACE;
-  if (request.has_remove()) statement.kind = v1::WriteStatement::DELETE;
+  ListedStatement statement = StatementOf(request);
+  statement.error = CheckChangeOf(request);
   return RunSingle(std::move(context), request, std::move(statement), response);
 }
 

@@ -11,6 +11,7 @@
 #include "document/filter.h"
 #include "document/projection.h"
 #include "document/search/ranked_filter.h"
+#include "proxy/pipeline/merge_plan.h"
 #include "proxy/pipeline/pipeline_reads.h"
 #include "proxy/pipeline/pipeline_writer.h"
 #include "proxy/read/find_plan.h"
@@ -116,9 +117,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     }
     if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
     const OpenCollection* const own = context_.statement.collection.get();
-    if (!output.replaces_collection && !pipeline_.collation().is_simple() &&
-        (own == nullptr || pipeline_.collation() != own->collation))
-      return InvalidArgument("$merge cannot follow a collation, because it finds its matches by that of its target");
+    const document::Collation of_source = own != nullptr ? own->collation : document::Collation();
+    TERRANE_RETURN_IF_ERROR(CheckCollationOfOutput(output, pipeline_.collation(), of_source));
     writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
                                          : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
     return absl::OkStatus();

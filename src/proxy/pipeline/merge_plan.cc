@@ -28,6 +28,12 @@ bool MakesUnique(const v1::Index& index, const std::vector<std::string>& paths) 
          std::is_permutation(fields.begin(), fields.end(), paths.begin(), paths.end());
 }
 
+absl::Status CheckCollationOfOutput(const query::Output& output, document::Collation of_pipeline,
+                                    document::Collation of_source) {
+  if (output.replaces_collection || of_pipeline.is_simple() || of_pipeline == of_source) return absl::OkStatus();
+  return InvalidArgument("$merge cannot follow a collation, because it finds its matches by that of its target");
+}
+
 absl::StatusOr<MergedResult> MergedResult::Make(const query::Output* output, const std::vector<std::string>& on,
                                                 std::string result) {
   using document::Type;

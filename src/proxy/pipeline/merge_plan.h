@@ -21,6 +21,9 @@ std::vector<std::string> IdentifyingPaths(const document::ShardKeyPattern& patte
 // Whether no two documents have the same values at these paths, because of this index.
 bool MakesUnique(const v1::Index& index, const std::vector<std::string>& paths);
 
+absl::Status CheckCollationOfOutput(const query::Output& output, document::Collation of_pipeline,
+                                    document::Collation of_source);
+
 class MergedResult {
  public:
   // `output` must outlive this object. kInvalidArgument: the result lacks a value for a path of `on`.

@@ -62,6 +62,11 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
+  enum class State { kOpen, kCommitting, kCommitted, kAborted };
+  State state() const {
+    std::lock_guard lock(mutex_);
+    return state_;
+  }
   const v1::RetryId& id() const { return id_; }
   const StatementEnvironment& environment() const { return environment_; }
   // 0: no shard has answered yet.
@@ -124,7 +129,6 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   friend class EvaluatedCall;
   friend class CommitRun;
   friend struct InTransaction;
-  enum class State { kOpen, kCommitting, kCommitted, kAborted };
 
   // REQUIRES: mutex_, as do the next five.
   absl::Status CheckSize();

@@ -77,6 +77,20 @@ ListedStatement StatementOf(const v1::BulkOperation& operation) {
   return {.error = InvalidArgument("the operation is empty or unknown; expected insert, update, replace or remove")};
 }
 
+ListedStatement StatementOf(const v1::FindAndModifyRequest& request) {
+  ListedStatement statement{.filter = request.filter(),
+                            .update = request.has_replacement() ? request.replacement() : request.update(),
+                            .upsert = request.upsert(),
+                            .search = &request.search(),
+                            .returns = true,
+                            .returns_new = request.return_new(),
+                            .projection = request.projection(),
+                            .sort = request.sort()};
+  if (request.has_replacement()) statement.kind = v1::WriteStatement::REPLACE;
+  if (request.has_remove()) statement.kind = v1::WriteStatement::DELETE;
+  return statement;
+}
+
 void Write::AimAt(const std::string& shard_key) {
   statement.set_scope(plan.id ? v1::WriteStatement::NAMED : v1::WriteStatement::FIRST_OF_KEY);
   statement.set_shard_key(shard_key);

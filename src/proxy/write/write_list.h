@@ -29,6 +29,7 @@ struct ListedStatement {
 };
 
 ListedStatement StatementOf(const v1::BulkOperation& operation);
+ListedStatement StatementOf(const v1::FindAndModifyRequest& request);
 
 struct WriteList {
   std::string_view collection;
