@@ -7,7 +7,7 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 33u);
+  ASSERT_EQ(unset.size(), 37u);
   EXPECT_EQ(unset[28].name(), "migration.moves_per_shard");
   EXPECT_EQ(unset[28].value(), "4");
   EXPECT_EQ(unset[28].default_value(), "4");

@@ -314,6 +314,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "GeneratedSearchesAgreeWithMongodb": text_and_geo.generated_searches_agree_with_mongodb,
     "RankedCursorsSurviveMoves": text_and_geo.ranked_cursors_survive_moves,
     "DumpsRestoreInBothDirections": dumps.dumps_restore_in_both_directions,
+    "MongodWritesAsAStandalone": stand_in.writes_as_a_standalone,
     "MongodRunsFromAConfigurationFile": stand_in.runs_from_a_configuration_file,
     "MongodRefusesWhatItCannotObey": stand_in.refuses_what_it_cannot_obey,
     "MongodDemandsLoginsAndTlsWhenAsked": stand_in.demands_logins_and_tls_when_asked,

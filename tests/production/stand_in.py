@@ -70,6 +70,15 @@ class Mongod:
         assert self.process.wait(60) == 0
 
 
+def writes_as_a_standalone(site: Site) -> None:
+    shop = Mongod(site).start().client().shop
+    assert shop.command("insert", "c", documents=[{}], writeConcern={"w": 2}, check=False).get("code") == 2
+    upsert = {"q": {"_id": 1}, "u": {"$set": {"$price": 5}}, "upsert": True}
+    assert shop.command("update", "c", updates=[upsert], writeConcern={"w": "majority"})["n"] == 1
+    assert list(shop.c.find()) == [{"_id": 1, "$price": 5}]
+    assert "$price" in shop.command("update", "c", updates=[upsert])["writeErrors"][0]["errmsg"]
+
+
 def runs_from_a_configuration_file(site: Site) -> None:
     server = Mongod(site)
     assert server.attempt("--version").stdout.startswith("db version v8.0.")

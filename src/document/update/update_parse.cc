@@ -193,7 +193,11 @@ absl::Status ParseOperator(const Field& op, UpdatePlan* plan) {
   }
   const bool positional = known->second != ActionKind::kRename;
   for (const Field& field : Fields(op.value.AsDocument())) {
-    TERRANE_RETURN_IF_ERROR(CheckUpdatePath(op.name, field.name, positional));
+    // A new document may get a name that begins with $. ApplyActions refuses that for others.
+    const bool sets = known->second == ActionKind::kSet || known->second == ActionKind::kSetOnInsert;
+    const bool is_for_upsert = sets && field.name.size() > 1 && field.name[0] == '$' && field.name[1] != '[' &&
+                               CheckUpdatePath(op.name, field.name.substr(1), /*positional=*/false).ok();
+    if (!is_for_upsert) TERRANE_RETURN_IF_ERROR(CheckUpdatePath(op.name, field.name, positional));
     UpdateAction action{.kind = known->second,
                         .op = std::string(op.name),
                         .path = std::string(field.name),

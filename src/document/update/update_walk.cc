@@ -227,6 +227,10 @@ class UpdateWalk {
 }  // namespace
 
 absl::Status ApplyActions(const UpdatePlan& plan, const UpdateSetting& setting, UpdateTree* tree) {
+  for (const UpdateAction& action : plan.actions) {
+    if (!setting.insert && action.kind == UpdateAction::Kind::kSet && action.path.starts_with('$'))
+      TERRANE_RETURN_IF_ERROR(CheckUpdatePath(action.op, action.path, /*positional=*/false));
+  }
   const Place document;
   UpdateWalk walk(setting, tree);
   if (plan.root.leads_to_source) TERRANE_RETURN_IF_ERROR(walk.TakeSources(plan.root, document, tree->root()));

@@ -40,16 +40,23 @@ Task AwaitCopies(Command& command, const std::string& shard, int64_t wanted, Mon
   }
 }
 
+bool AsksStandaloneForCopies(Command& command) {
+  return command.shared.topology.pose() == Pose::kStandalone && NumberInWriteConcern(command, "w") > 1;
+}
+
 }  // namespace
 
 bool HasStrictWriteConcern(Command& command) {
   return !command.WriteConcern().empty() && command.durable == v1::MAJORITY &&
          DurabilityOf(command.WriteConcern(), command.transaction_id.has_value()).ok() &&
-         (NumberInWriteConcern(command, "w") > kCopiesOfAnyMajority || NumberInWriteConcern(command, "wtimeout") > 0);
+         (AsksStandaloneForCopies(command) || NumberInWriteConcern(command, "w") > kCopiesOfAnyMajority ||
+          NumberInWriteConcern(command, "wtimeout") > 0);
 }
 
 Task RunWithWriteConcern(Command& command, std::function<Task()> run) {
   const int64_t wanted = NumberInWriteConcern(command, "w");
+  if (AsksStandaloneForCopies(command))
+    co_return Error(Code::kBadValue, "writeConcern.w is ", wanted, ", but a server without --replSet keeps one copy");
   std::optional<std::chrono::milliseconds> patience;
   if (const int64_t ms = NumberInWriteConcern(command, "wtimeout"); ms > 0) patience.emplace(ms);
   // A commit without a majority keeps its error, after which drivers ask for the outcome again.
