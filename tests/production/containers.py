@@ -67,8 +67,8 @@ def obeys_the_root_password_and_init_scripts(site: Site) -> None:
                                      ".$MONGO_INITDB_DATABASE.orders.insert_one({'by': '$MONGO_INITDB_ROOT_USERNAME'})\"\n")
     (site.work / "name").write_text("root\n")
     secrets = {"MONGO_INITDB_ROOT_USERNAME_FILE": f"{site.work}/name", "MONGO_INITDB_ROOT_PASSWORD_FILE": f"{site.work}/password"}
-    for words in [], ["mongod", "--quiet"]:
-        container = network.start_program("db", [*entry, *words], **secrets, MONGO_INITDB_DATABASE="shop")
+    for words in "", "mongod --quiet":
+        container = network.start_program("db", [*entry, *words.split()], **secrets, MONGO_INITDB_DATABASE="shop")
         assert [order["by"] for order in connect(**LOGIN).shop.orders.find()] == ["root"]
         assert code_of(connect().shop, "find", "orders") == 13
         stop(container)
