@@ -105,7 +105,9 @@ ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collec
     questions[shard].set_by_index(by_index);
   }
   const MonotonicTime now = node.clock()->Now();
-  return Describe(node, questions, deadline, deadline - now, now + kReconnectPatience);
+  // A caller with a short deadline must still learn which shard is silent.
+  const MonotonicTime patience = std::min<MonotonicTime>(kReconnectPatience, (deadline - now) / 4);
+  return Describe(node, questions, deadline, deadline - now, now + patience);
 }
 
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,
