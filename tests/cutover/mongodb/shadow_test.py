@@ -6,7 +6,6 @@ usage: shadow_test.py TERRANE [CLASS[.TEST]...]
 import contextlib
 import datetime
 import json
-import os
 import unittest
 from collections.abc import Iterator
 from pathlib import Path
@@ -213,7 +212,6 @@ class FromReplicaSet(ShadowCase):
         self.assertEqual(old.admin.shop.list_collection_names(), [])
 
 
-@unittest.skipUnless(os.environ.get("TERRANE_LONG"), "a sharded MongoDB takes long to start")
 class FromShardedCluster(ShadowCase):
     shape = {"shards": 1}
 
