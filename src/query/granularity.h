@@ -22,7 +22,7 @@ class Granularity {
 
  private:
   document::Value Beyond(document::ValueView number, int direction) const;
-  // The series begins at 1 with the index 0, and goes on in both directions.
+  // The series begins at 1 with the index 0, and continues in both directions.
   document::Value At(int index, bool as_decimal) const;
 
   std::vector<int> hundredths_;  // the numbers from 1 to below 10; empty: the powers of two
