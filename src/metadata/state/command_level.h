@@ -24,18 +24,21 @@ inline bool HasSchemaOfVersion02(const v1::MetadataCommand& command) {
   return index.has_max_entries_bytes() || index.prepare_unique() ||
          index.name().size() > kLongestIndexNameOfVersion01 || configure.index().has_prepare_unique() ||
          configure.index().has_unique() || document::HasKindOrExpiry(configure.options()) ||
-         document::HasKindOrExpiry(command.create_unsharded().options());
+         document::HasKindOrExpiry(command.create_unsharded().options()) ||
+         command.create_unsharded().unlisted_until_ms() != 0 || configure.lists() ||
+         command.set_write_gate().gate().holds_writes();
 }
 
 inline bool HasUserOfVersion02(const v1::MetadataCommand& command) {
   const auto has_new_fields = [](const auto& user) {
-    return !user.database().empty() || user.has_sha1_keys() || !user.custom_data().empty();
+    return !user.database().empty() || user.has_sha1_keys() || !user.custom_data().empty() ||
+           !user.restrictions().empty();
   };
   return command.create_user().user().name().size() > kLongestCommonName ||
          has_new_fields(command.create_user().user()) || has_new_fields(command.update_user()) ||
          command.update_user().mechanisms() != v1::EACH_ALLOWED_SCRAM || !command.drop_user().database().empty() ||
          command.create_user().needs_no_admin() || command.update_user().needs_no_admin() ||
-         command.drop_user().needs_no_admin();
+         command.drop_user().needs_no_admin() || !command.change_role().restrictions().empty();
 }
 
 // The compiler warns if a new kind is missing here.
