@@ -79,6 +79,7 @@ constexpr auto kActionNames = std::to_array<std::pair<std::string_view, Actions>
     {"listSearchIndexes", action::kListSearchIndexes},
     {"getShardVersion", action::kGetShardVersion},
     {"getDatabaseVersion", action::kGetDatabaseVersion},
+    {"setAuthenticationRestriction", action::kSetRestriction},
     {"changeCustomData", action::kChangeCustomData},
     {"changeOwnPassword", action::kChangeOwnPassword},
     {"changeOwnCustomData", action::kChangeOwnCustomData},
@@ -114,7 +115,7 @@ constexpr std::string_view kIdleActions =
     "exportCollection forceUUID getChangeStreamState getDefaultRWConcern getParameter impersonate importCollection "
     "internal issueDirectShardOperations killCursors listCachedAndActiveUsers listClusterCatalog listSampledQueries "
     "netstat oidReset oidcListKeys oidcRefreshKeys operationMetrics queryStatsRead queryStatsReadTransformed "
-    "replSetResizeOplog resync runTenantMigration setAuthenticationRestriction setChangeStreamState "
+    "replSetResizeOplog resync runTenantMigration setChangeStreamState "
     "setFreeMonitoring shardedDataDistribution storageDetails touch trafficRecord "
     "transitionFromDedicatedConfigServer transitionToDedicatedConfigServer updateSearchIndex useTenant useUUID ";
 

@@ -17,7 +17,7 @@ constexpr Actions kMaintains =
 constexpr Actions kShards = kEnableSharding | kReshardCollection | kRefineShardKey | kUnshardCollection |
                             kAnalyzeShardKey | kSplitChunk | kSplitVector;
 constexpr Actions kManagesUsers = kCreateUser | kDropUser | kChangePassword | kViewUser | kCreateRole | kDropRole |
-                                  kGrantRole | kRevokeRole | kViewRole | kChangeCustomData;
+                                  kGrantRole | kRevokeRole | kViewRole | kChangeCustomData | kSetRestriction;
 constexpr Actions kSeesCluster =
     kServerStatus | kListDatabases | kListShards | kHostInfo | kGetCmdLineOpts | kReplSetGetStatus | kGetLog;
 constexpr Actions kMonitorsData = kCollStats | kDbStats | kIndexStats | kGetShardVersion | kGetDatabaseVersion;

@@ -23,6 +23,16 @@ struct BuiltInRole {
   Actions only_in_mongo = 0;
 };
 
+// MongoDB's role enableSharding, from feature level 20 on. Clusters may have a custom role of that name, which then counts
+// instead.
+inline constexpr char kShardingRole[] = "enableSharding";
+inline constexpr Actions kActionsOfShardingRole = action::kEnableSharding | action::kAnalyzeShardKey |
+                                                  action::kMoveCollection | action::kRefineShardKey |
+                                                  action::kReshardCollection | action::kUnshardCollection;
+inline bool IsShardingRole(const v1::UserRole& role) {
+  return role.kind() == v1::UserRole::NAMED && role.name() == kShardingRole;
+}
+
 std::span<const BuiltInRole> BuiltInRoles();
 // Null: it is a custom role, or an unknown kind.
 const BuiltInRole* FindBuiltIn(const v1::UserRole& role);

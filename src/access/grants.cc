@@ -42,6 +42,8 @@ Grants::Grants(const Roles& roles, const CustomRoles& custom, RoleRights rights)
         for (const std::string& name : privilege.actions())
           Add(privilege.database(), privilege.collection(), ActionNamed(name).value_or(0) & valid);
       }
+    } else if (IsShardingRole(role)) {
+      Add(role.database(), "", kActionsOfShardingRole);
     }
   }
   if (!of_mongo || AllowAll() || !AdministersUsers(roles)) return;

@@ -218,9 +218,12 @@ const std::string* Guard::RefusalWhenOverloaded() {
 }
 
 absl::StatusOr<Logins::Success> Guard::FinishLogin(std::string_view conversation, std::string_view message,
-                                                   std::string_view client) {
+                                                   std::string_view client, std::string_view server) {
   std::string user;
   absl::StatusOr<Logins::Success> success = logins_.Finish(conversation, message, &user);
+  if (const SharedAccount account = success.ok() ? users_.Find(user) : nullptr) {
+    if (absl::Status allowed = account->CheckAddresses(client, server); !allowed.ok()) success = std::move(allowed);
+  }
   if (success.ok()) NoteLogin({user, client}, success->mechanism);
   return success.ok() ? success : Refuse({user, client}, "Login", success.status());
 }

@@ -53,9 +53,9 @@ class Guard final : public frames::Gate {
   // Records a need that was granted, if it is for chosen documents. `noted` has the earlier places of the same request.
   void NoteAccess(const Actor& actor, std::string_view what, const Need& need, std::set<std::string>* noted);
   void NoteLogin(const Actor& actor, std::string_view mechanism);
-  // Logins::Finish, with its line in the audit log.
+  // Logins::Finish, with the check of the addresses and the line in the audit log.
   absl::StatusOr<Logins::Success> FinishLogin(std::string_view conversation, std::string_view message,
-                                              std::string_view client);
+                                              std::string_view client, std::string_view server = "");
   // Records a refusal that has to do with a login or a role, counts it, and returns it.
   absl::Status Refuse(const Actor& actor, std::string_view what, absl::Status why);
 

@@ -192,9 +192,9 @@ Builder MongoCredentials(const v1::User& user) {
   return credentials;
 }
 
-bool HasAuthenticationRestrictions(std::string_view entry) {
+std::string_view RestrictionsOfMongo(std::string_view entry) {
   const std::optional<std::string_view> list = PartIn(entry, "authenticationRestrictions", Type::kArray);
-  return list && document::FindDirect(*list, "0");
+  return list && document::FindDirect(*list, "0") ? *list : "";
 }
 
 }  // namespace terrane::access

@@ -36,6 +36,7 @@ v1::User UserOfMongo(std::string_view entry, bool in_database);
 // The field `credentials` of such a document.
 document::Builder MongoCredentials(const v1::User& user);
 // Whether such a user or role may log in only from some addresses.
-bool HasAuthenticationRestrictions(std::string_view entry);
+// As v1::User::restrictions; empty if there are none.
+std::string_view RestrictionsOfMongo(std::string_view entry);
 
 }  // namespace terrane::access

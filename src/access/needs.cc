@@ -24,6 +24,12 @@ Actions If(bool condition, Actions actions) {
   return condition ? actions : 0;
 }
 
+// Tools send an empty list with each new user or role.
+bool Restricts(std::string_view restrictions) {
+  constexpr size_t kBytesOfEmptyList = 5;
+  return restrictions.size() > kBytesOfEmptyList;
+}
+
 // Empty if it is no array. The statement then refuses it.
 std::string StagesOfJson(std::string_view json) {
   const absl::StatusOr<document::Value> parsed = document::ValueFromJson(json, document::JsonMode::kQuery);
@@ -149,7 +155,9 @@ class ContentCheck {
   }
 
   absl::Status For(const v1::CreateUserRequest& request) const {
-    TERRANE_RETURN_IF_ERROR(OnUser(request.database(), request.roles(), action::kCreateUser));
+    TERRANE_RETURN_IF_ERROR(
+        OnUser(request.database(), request.roles(),
+               action::kCreateUser | If(Restricts(request.restrictions()), action::kSetRestriction)));
     return OnEachRole(request.roles(), action::kGrantRole);
   }
   absl::Status For(const v1::UpdateUserRequest& request) const {
@@ -157,7 +165,7 @@ class ContentCheck {
     const bool changes_data = !request.custom_data().empty();
     const bool changes_password = !request.password().empty() || request.has_credentials() ||
                                   request.has_sha1_credentials() || request.mechanisms() != v1::EACH_ALLOWED_SCRAM ||
-                                  (!changes_roles && !changes_data);
+                                  (!changes_roles && !changes_data && request.restrictions().empty());
     const v1::User user = UserIn(request);
     const Actions own =
         user.name().empty() || user.name() != account_.user.name()
@@ -165,7 +173,8 @@ class ContentCheck {
             : account_.grants.On(user.database()) | If(user.database().empty(), action::kChangeOwnPassword);
     const Actions actions = If(changes_password && (own & action::kChangeOwnPassword) == 0, action::kChangePassword) |
                             If(changes_data && (own & action::kChangeOwnCustomData) == 0, action::kChangeCustomData) |
-                            If(request.revoke_all(), action::kRevokeRole);
+                            If(request.revoke_all(), action::kRevokeRole) |
+                            If(!request.restrictions().empty(), action::kSetRestriction);
     TERRANE_RETURN_IF_ERROR(OnUser(user.database(), user.roles(), actions));
     if (request.revoke_all()) TERRANE_RETURN_IF_ERROR(OnEachRole(user.roles(), action::kRevokeRole));
     TERRANE_RETURN_IF_ERROR(OnEachRole(request.revoke(), action::kRevokeRole));
@@ -181,7 +190,10 @@ class ContentCheck {
     const bool grants = !change.grant_privileges().empty() || !change.grant_roles().empty();
     const bool revokes = change.revoke_all_privileges() || change.revoke_all_roles() ||
                          !change.revoke_privileges().empty() || !change.revoke_roles().empty();
-    return require_({If(change.kind() == v1::RoleChange::CREATE, action::kCreateRole) |
+    const bool restricts =
+        change.kind() == v1::RoleChange::CREATE ? Restricts(change.restrictions()) : !change.restrictions().empty();
+    return require_({If(restricts, action::kSetRestriction) |
+                         If(change.kind() == v1::RoleChange::CREATE, action::kCreateRole) |
                          If(change.kind() == v1::RoleChange::DROP, action::kDropRole) |
                          If(grants || change.kind() == v1::RoleChange::UPDATE, action::kGrantRole) |
                          If(revokes, action::kRevokeRole),

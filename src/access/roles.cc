@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "access/built_in_roles.h"
+#include "access/restrictions.h"
 #include "access/user_names.h"
 #include "common/collection_name.h"
 #include "common/status.h"
@@ -178,6 +179,7 @@ absl::Status CheckRoleChange(const v1::RoleChange& change) {
   TERRANE_RETURN_IF_ERROR(CheckRole(NamedRole(change.name(), change.database())));
   // MongoDB's drivers name a role of the cluster by this database.
   if (change.database() == "admin") return InvalidArgument("a custom role is not for admin; leave out the database");
+  TERRANE_RETURN_IF_ERROR(Restrictions().Add(change.restrictions()));
   TERRANE_RETURN_IF_ERROR(CheckRoles(change.grant_roles()));
   TERRANE_RETURN_IF_ERROR(CheckRoles(change.revoke_roles()));
   for (const Privileges* privileges : {&change.grant_privileges(), &change.revoke_privileges()}) {

@@ -15,6 +15,7 @@ inline v1::UpdateUserRequest UpdateToEqual(const v1::User& user) {
   update.set_revoke_all(true);
   *update.mutable_grant() = user.roles();
   update.set_custom_data(user.custom_data());
+  update.set_restrictions(user.restrictions());
   if (user.has_keys()) CopyKeys(user.keys(), update.mutable_credentials());
   if (user.has_sha1_keys()) CopyKeys(user.sha1_keys(), update.mutable_sha1_credentials());
   return update;

@@ -59,7 +59,23 @@ absl::Status LoginHasEnded() {
   return Unauthenticated("the login is not valid: the password has changed or the user was dropped; log in again");
 }
 
+Restrictions RestrictionsOf(const v1::User& user, const CustomRoles& custom) {
+  Restrictions all;
+  all.Add(user.restrictions()).IgnoreError();  // the metadata service has checked them
+  for (const v1::UserRole& role : WithIncluded(user.roles(), custom)) {
+    if (const auto known = custom.find({role.database(), role.name()}); known != custom.end())
+      all.Add(known->second.restrictions()).IgnoreError();
+  }
+  return all;
+}
+
 }  // namespace
+
+absl::Status Account::CheckAddresses(std::string_view client, std::string_view server) const {
+  if (restrictions.empty() || restrictions.Allow(client, server)) return absl::OkStatus();
+  return Unauthenticated("the authenticationRestrictions of the user or its roles do not allow a connection from ",
+                         client, server.empty() ? "" : " to ", server);
+}
 
 SharedAccount AccountOfPeer(const frames::Origin& origin) {
   return AdminNamed(StrCat("(node ", origin.certificate ? origin.certificate->name : origin.address, ")"));
@@ -90,7 +106,8 @@ void UserDirectory::Apply(const v1::WatchEvent& event) {
         user,
         mode_ == LoginMode::kOptional ? AccountOfEveryone()->grants : Grants(user.roles(), *custom, RoleRightsOf(user)),
         before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0),
-        std::make_shared<const std::string>(UserRolesValue(WithIncluded(user.roles(), *custom)))});
+        std::make_shared<const std::string>(UserRolesValue(WithIncluded(user.roles(), *custom))),
+        RestrictionsOf(user, *custom)});
   }
   accounts_ = std::move(next);
   IndexAccounts();
@@ -227,6 +244,12 @@ absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin&
 }
 
 absl::StatusOr<SharedAccount> UserDirectory::Identify(frames::Origin* origin) const {
+  TERRANE_ASSIGN_OR_RETURN(SharedAccount account, FromAnyAddress(origin));
+  TERRANE_RETURN_IF_ERROR(account->CheckAddresses(origin->address, origin->server_address));
+  return account;
+}
+
+absl::StatusOr<SharedAccount> UserDirectory::FromAnyAddress(frames::Origin* origin) const {
   if (!HasUsers() || (!origin->proof && origin->token.empty())) return ByCertificate(*origin);
   absl::StatusOr<SharedAccount> account = ByPassword(origin);
   if (!account.ok() && mode_ == LoginMode::kOptional) return ByCertificate(*origin);

@@ -15,6 +15,7 @@
 #include "access/grants.h"
 #include "access/login_mode.h"
 #include "access/passwords.h"
+#include "access/restrictions.h"
 #include "access/user_names.h"
 #include "common/clock.h"
 #include "frames/origin.h"
@@ -25,12 +26,15 @@ namespace terrane::access {
 struct Account {
   // kPermissionDenied says what is missing. `what` names the command.
   absl::Status Check(const Need& need, std::string_view what) const { return CheckRight(user, grants, need, what); }
+  // kUnauthenticated: the user may not log in from, or at, this address. Both are as in frames::Origin.
+  absl::Status CheckAddresses(std::string_view client, std::string_view server) const;
 
   v1::User user;  // without a name: the client has not logged in
   Grants grants;
   // The user's requests at this proxy. Shared with earlier and later versions of the account. Null: they are not limited.
   std::shared_ptr<std::atomic<int64_t>> running;
   std::shared_ptr<const std::string> roles_variable = nullptr;  // as frames::Call::user_roles
+  Restrictions restrictions = {};                               // its own, and those of its roles
 };
 using SharedAccount = std::shared_ptr<const Account>;
 
@@ -92,6 +96,7 @@ class UserDirectory {
   absl::StatusOr<frames::Origin::Proof> CheckToken(std::string_view token) const;
   void IndexAccounts();
   absl::StatusOr<SharedAccount> WithoutLogin(const frames::Origin& origin) const;
+  absl::StatusOr<SharedAccount> FromAnyAddress(frames::Origin* origin) const;
   absl::StatusOr<SharedAccount> ByPassword(frames::Origin* origin) const;
   absl::StatusOr<SharedAccount> ByCertificate(const frames::Origin& origin) const;
 

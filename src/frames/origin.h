@@ -47,6 +47,7 @@ struct Origin {
     std::chrono::milliseconds until{0};  // wall clock
   };
   std::optional<Proof> proof;
+  std::string server_address{};  // that the client has reached; empty: not known, as with gRPC
 };
 
 }  // namespace terrane::frames

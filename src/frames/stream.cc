@@ -42,13 +42,14 @@ BIO* WriterOf(int fd) {
   return BIO_push(BIO_new(method), BIO_new_socket(fd, BIO_NOCLOSE));
 }
 
-std::string PeerAddress(int fd) {
+// `ask` is getpeername or getsockname.
+std::string AddressOfSocket(int fd, decltype(&getpeername) ask) {
   sockaddr_storage address{};
   socklen_t size = sizeof address;
   auto* const any = reinterpret_cast<sockaddr*>(&address);
   char host[NI_MAXHOST];
   char port[NI_MAXSERV];
-  if (getpeername(fd, any, &size) != 0 ||
+  if (ask(fd, any, &size) != 0 ||
       getnameinfo(any, size, host, sizeof host, port, sizeof port, NI_NUMERICHOST | NI_NUMERICSERV) != 0) {
     return "unknown";
   }
@@ -106,7 +107,7 @@ Certificate SubjectOf(const X509* certificate) {
 }
 
 Origin Stream::origin() const {
-  Origin origin{.address = PeerAddress(fd_)};
+  Origin origin{.address = AddressOfSocket(fd_, getpeername), .server_address = AddressOfSocket(fd_, getsockname)};
   const X509* const certificate = ssl_ == nullptr ? nullptr : SSL_get0_peer_certificate(ssl_.get());
   if (certificate != nullptr) origin.certificate = SubjectOf(certificate);
   return origin;

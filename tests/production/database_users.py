@@ -1,6 +1,7 @@
 """Users that belong to a database, their logins, and what the audit log says of them."""
 import hashlib
 import json
+import subprocess
 from typing import Any
 
 from bson.int64 import Int64
@@ -10,7 +11,8 @@ from grpc_client import GrpcClient
 from nodes_of_test import Node, driver
 from rights import expect_code
 from roles import code_of
-from site_of_test import PASSWORD, Cluster, Site, skip, wait_until
+from site_of_test import PASSWORD, Cluster, Site, outside_program, skip, wait_until
+from stand_in import Mongod
 
 SHA_1, SHA_256 = "SCRAM-SHA-1", "SCRAM-SHA-256"
 
@@ -32,6 +34,73 @@ def node_with_boss(site: Site, *flags: str) -> tuple[Node, Any]:
     node = Node(site, "node", *flags).start()
     create(driver(site, node).admin, "boss", "root")
     return node, log_in(node, "boss")
+
+
+def log_in_only_from_their_addresses(site: Site) -> None:
+    node, boss = node_with_boss(site)
+    shop = boss.shop
+    here, elsewhere = [{"clientSource": ["127.0.0.0/8"], "serverAddress": ["127.0.0.1"]}], [{"clientSource": ["192.0.2.0/24", "::1"]}]
+
+    def code_of_login() -> int:
+        return code_of(log_in(node, "app", "shop"), "shop", {"find": "orders"})
+
+    create(shop, "app", "dbOwner", authenticationRestrictions=elsewhere)
+    assert code_of_login() == 18
+    shop.command("updateUser", "app", authenticationRestrictions=elsewhere + here)
+    app = log_in(node, "app", "shop")
+    assert code_of(app, "shop", {"find": "orders"}) == 0
+    shop.command("createRole", "remote", privileges=[], roles=[], authenticationRestrictions=elsewhere)
+    shop.command("updateUser", "app", pwd=PASSWORD, roles=["read", "remote"])
+    [shown] = shop.command("usersInfo", "app", showAuthenticationRestrictions=True)["users"]
+    assert (shown["authenticationRestrictions"], shown["inheritedAuthenticationRestrictions"]) == (elsewhere + here, [elsewhere])
+    assert code_of_login() == 18
+    shop.command("updateRole", "remote", authenticationRestrictions=[])
+    app = log_in(node, "app", "shop")
+    assert code_of(app, "shop", {"find": "orders"}) == 0
+    for action, code in ("grantRole", 13), ("setAuthenticationRestriction", 0):
+        shop.command("updateRole", "remote", privileges=[{"resource": {"db": "shop", "collection": ""}, "actions": [action]}])
+        assert code_of(app, "shop", {"updateUser": "app", "authenticationRestrictions": []}) == code
+    shop.command("updateUser", "app", authenticationRestrictions=[{"serverAddress": ["192.0.2.1"]}])
+    assert code_of(app, "shop", {"find": "orders"}) == 13, "an open connection loses its login"
+    for wrong in [{}], [{"clientSource": ["localhost"]}], [{"clientSource": "127.0.0.1"}], [{"client": []}]:
+        expect_code(2, lambda: shop.command("updateUser", "app", authenticationRestrictions=wrong))
+
+    (site.work / "app-password").write_text(PASSWORD)
+    as_app = ("--proxy", node.address, "--user", "app@shop", "--password-file", "app-password")
+    site.refused("authenticationRestrictions", "collection", "list", *as_app)
+    shop.command("updateUser", "app", authenticationRestrictions=[{"clientSource": ["127.0.0.1"]}])
+    site.run("collection", "list", *as_app)
+
+
+def get_the_role_for_sharding(site: Site) -> None:
+    node, boss = node_with_boss(site)
+    create(boss.shop, "app", "enableSharding")
+    app = log_in(node, "app", "shop")
+    assert [code_of(app, "admin", {"shardCollection": name, "key": {"k": 1}}) for name in ("shop.a", "bank.a")] == [0, 13]
+    assert boss.shop.command("rolesInfo", "enableSharding")["roles"][0]["isBuiltin"]
+    expect_code(2, lambda: boss.shop.command("dropRole", "enableSharding"))
+    # Version 0.1 lets a custom role have that name.
+    boss.shop.command("createRole", "enableSharding", privileges=[], roles=["read"])
+    assert (code_of(app, "admin", {"shardCollection": "shop.b", "key": {"k": 1}}), code_of(app, "shop", {"find": "a"})) == (13, 0)
+
+
+def are_in_a_dump_of_all(site: Site) -> None:
+    tools = outside_program("TERRANE_MONGO_TOOLS")
+    source, target = (Mongod(site, name).start() for name in ("source", "target"))
+    shop = source.client().shop
+    assert source.client().admin.list_collection_names() == ["system.version"]
+    shop.orders.insert_one({})
+    near = [{"clientSource": ["127.0.0.1"]}]
+    shop.command("createRole", "clerk", privileges=[], roles=["read"], authenticationRestrictions=near)
+    create(shop, "app", "clerk", authenticationRestrictions=near)
+    for tool, server in ("mongodump", source), ("mongorestore", target):
+        subprocess.run([tools / tool, "--host=127.0.0.1", f"--port={server.port}", "--archive=all"], cwd=site.work, check=True)
+    for name in "system.users", "system.roles":
+        [restored] = target.client().admin[name].find()
+        [sizes] = target.client().admin[name].aggregate([{"$collStats": {"storageStats": {}}}])
+        assert sizes["storageStats"]["count"] == target.client().admin.command("collStats", name)["count"] == 1
+        assert restored == source.client().admin[name].find_one() and restored["authenticationRestrictions"] == near
+    assert target.client(username="app", password=PASSWORD, authSource="shop").shop.orders.count_documents({}) == 1
 
 
 def check_work_stays_apart(owner: Any, other: Any) -> None:

@@ -37,7 +37,7 @@ access::CustomRoles TranslateRoles(const std::vector<std::string>& entries) {
   access::CustomRoles roles;
   for (const std::string& entry : entries) {
     const absl::StatusOr<v1::CustomRole> role = access::CustomRoleOfMongo(entry);
-    if (!role.ok() || access::HasAuthenticationRestrictions(entry)) continue;
+    if (!role.ok() || !access::RestrictionsOfMongo(entry).empty()) continue;
     v1::RoleChange change;
     change.set_name(role->name());
     change.set_database(role->database());
@@ -110,8 +110,9 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
     if (std::ranges::count(target.taken, name) > 0 && lacks(title, "Terrane has a user with this name")) continue;
     if (!titles.emplace(name, title).second && lacks(title, StrCat("Terrane cannot tell it from the ", titles[name])))
       continue;
-    if (access::HasAuthenticationRestrictions(entry) &&
-        lacks(title + " authenticationRestrictions", "Terrane lets a user log in from any address"))
+    if (!access::RestrictionsOfMongo(entry).empty() &&
+        lacks(title + " authenticationRestrictions",
+              "their addresses may not fit Terrane. Set them there with updateUser"))
       continue;
     v1::User& user = copies.users.emplace_back(std::move(copy));
     for (const document::Field& element : document::Fields(DocumentAt(entry, "roles"))) {
@@ -120,7 +121,8 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
       const std::string part = StrCat(title, " role ", database, ".", role);
       if (plan.leave_out.contains(part)) continue;
       const absl::StatusOr<v1::UserRole> known = access::RoleOfMongo(role, database);
-      if (known.ok() && TakeCustomRoles(*known, custom, &needed)) {
+      if (known.ok() &&
+          ((target.has_databases && access::IsShardingRole(*known)) || TakeCustomRoles(*known, custom, &needed))) {
         *user.add_roles() = *known;
       } else {
         lacks(part, "Terrane has no such role");

@@ -72,6 +72,7 @@ absl::Status CreateMissingRoles(Node& node, const v1::RestoreUsersRequest& reque
       change.set_database(role.database());
       *change.mutable_grant_privileges() = role.privileges();
       *change.mutable_grant_roles() = role.roles();
+      change.set_restrictions(role.restrictions());
       const absl::Status created = ChangeRole(node, change, "", deadline);
       if (created.ok() || absl::IsAlreadyExists(created)) return true;
       first_error.Update(

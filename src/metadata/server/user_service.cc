@@ -2,6 +2,7 @@
 
 #include "access/login_mode.h"
 #include "access/passwords.h"
+#include "access/restrictions.h"
 #include "access/roles.h"
 #include "access/user_names.h"
 #include "common/random.h"
@@ -33,6 +34,7 @@ absl::Status CheckPartsOfUser(const User& user) {
   if (const absl::Status bad = access::CheckPasswordKeys(user.sha1_keys(), access::kScramSha1);
       user.has_sha1_keys() && !bad.ok())
     return InvalidArgument("sha1_credentials.", MessageOf(bad));
+  TERRANE_RETURN_IF_ERROR(access::Restrictions().Add(user.restrictions()));
   if (user.custom_data().size() > kMostCustomDataBytes)
     return InvalidArgument("the custom data of a user may have up to ", kMostCustomDataBytes, " bytes");
   return user.custom_data().empty() ? absl::OkStatus()
@@ -49,6 +51,7 @@ absl::Status SetPartsOfUser(Node& node, const Request& request, Target* target) 
   target->set_name(access::FullUserName(request.name(), request.database()));
   target->set_database(request.database());
   target->set_custom_data(request.custom_data());
+  target->set_restrictions(request.restrictions());
   if (request.has_credentials()) access::CopyKeys(request.credentials(), target->mutable_keys());
   if (request.has_sha1_credentials()) access::CopyKeys(request.sha1_credentials(), target->mutable_sha1_keys());
   if (request.password().empty()) return absl::OkStatus();

@@ -5,6 +5,7 @@
 
 #include "access/built_in_roles.h"
 #include "access/roles.h"
+#include "common/feature_level.h"
 #include "common/suggest.h"
 #include "metadata/state/transition.h"
 
@@ -57,7 +58,8 @@ void ChangeIncluded(const v1::RoleChange& change, access::Roles* roles) {
 absl::Status Transition::CheckRolesExist(const access::Roles& roles) {
   for (const v1::UserRole& role : roles) {
     if (role.kind() != v1::UserRole::NAMED || access::FindBuiltIn(role) != nullptr ||
-        state_.roles_.contains({role.database(), role.name()}))
+        state_.roles_.contains({role.database(), role.name()}) ||
+        (access::IsShardingRole(role) && state_.feature_level() >= kVersion02Level))
       continue;
     std::vector<std::string> known;
     for (const access::BuiltInRole& built_in : access::BuiltInRoles())
@@ -101,6 +103,9 @@ absl::Status Transition::Apply(const v1::RoleChange& change) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN, change.name() + " is a built-in role");
   if (change.kind() != v1::RoleChange::CREATE) {
     TERRANE_RETURN_IF_ERROR(CheckRolesExist(access::Roles(&self, &self + 1)));
+    if (!state_.roles_.contains(key))
+      return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
+                    change.name() + " is a built-in role");
     role = state_.roles_.at(key);
   } else if (state_.roles_.contains(key)) {
     return Refuse(absl::StatusCode::kAlreadyExists, v1::ErrorDetail::ROLE_EXISTS,
@@ -116,6 +121,7 @@ absl::Status Transition::Apply(const v1::RoleChange& change) {
   } else {
     role.set_name(change.name());
     role.set_database(change.database());
+    if (!change.restrictions().empty()) role.set_restrictions(change.restrictions());
     ChangePrivileges(change, &role);
     ChangeIncluded(change, role.mutable_roles());
     TERRANE_RETURN_IF_ERROR(CheckCustomRole(role));

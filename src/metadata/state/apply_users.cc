@@ -91,6 +91,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::UpdateUser& command) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   "without a new password, mechanisms must be a subset of the user's");
   if (!command.custom_data().empty()) user.set_custom_data(command.custom_data());
+  if (!command.restrictions().empty()) user.set_restrictions(command.restrictions());
   user.clear_roles();
   for (const v1::UserRole& role : before.roles()) {
     if (!command.revoke_all() && !HasRole(command.revoke(), role)) *user.add_roles() = role;

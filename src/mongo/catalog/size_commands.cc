@@ -123,7 +123,7 @@ Task CollStats(Command& command) {
   CollectionSizes sizes;
   std::shared_ptr<const proxy::OpenCollection> collection;
   absl::Status status = co_await Open(command, IfMissing::kFail, &collection);
-  if (status.ok()) status = co_await MeasureCollection(command, &sizes);
+  if (status.ok() || IsListedSystemCollection(command)) status = co_await MeasureCollection(command, &sizes);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
   if (!status.ok()) TERRANE_CO_RETURN_IF_ERROR(RefuseOplog(command));
   Builder shards;

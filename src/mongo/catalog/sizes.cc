@@ -4,6 +4,8 @@
 
 #include "mongo/admin.h"
 #include "mongo/catalog/index_specs.h"
+#include "mongo/read/reading.h"
+#include "mongo/server/system_collections.h"
 
 namespace terrane::mongo {
 
@@ -23,10 +25,27 @@ Task MeasureChunks(Command& command, v1::ListChunksRequest& request, v1::ListChu
   }
 }
 
+Task MeasureSystemCollection(Command& command, CollectionSizes* sizes) {
+  Builder sums = Object("_id", 0).Append("documents", Object("$sum", 1));
+  sums.Append("bytes", Object("$sum", Object("$bsonSize", "$$ROOT")));
+  const std::string pipeline = ArrayBuilder().Add(Object("$group", sums)).Finish();
+  const CursorOptions options;
+  Documents results;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, pipeline, options, &results));
+  Arguments fields("$group", results.empty() ? kEmptyDocument : std::string_view(results.front()));
+  sizes->total.documents = fields.Count("documents").value_or(0);
+  sizes->total.bytes = fields.Count("bytes").value_or(0);
+  sizes->indexes.assign(1, IdIndex());
+  co_return absl::OkStatus();
+}
+
 }  // namespace
 
 Task MeasureCollection(Command& command, CollectionSizes* sizes) {
-  TERRANE_CO_RETURN_IF_ERROR(co_await FetchListedIndexes(command, &sizes->indexes));
+  const absl::Status listed = co_await FetchListedIndexes(command, &sizes->indexes);
+  if (IsMissingCollection(listed) && IsListedSystemCollection(command))
+    co_return co_await MeasureSystemCollection(command, sizes);
+  TERRANE_CO_RETURN_IF_ERROR(listed);
   std::erase_if(sizes->indexes, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
   sizes->options = *KnownOptions(command);
   if (sizes->options.has_time_series()) sizes->indexes.erase(sizes->indexes.begin());

@@ -1,4 +1,4 @@
-// What tools look for in the databases `local` and `config`. No shard stores it.
+// What tools look for in the databases `admin`, `local` and `config`. No shard stores it.
 #pragma once
 
 #include "mongo/command.h"
@@ -9,6 +9,9 @@ namespace terrane::mongo {
 absl::Status RefuseOplog(const Command& command);
 // All documents of command.collection, which is in `local`.
 absl::Status ReadLocalCollection(const Command& command, Documents* documents);
+
+// Whether command.collection is one of those that the next function lists, and has indexes and sizes as in MongoDB.
+bool IsListedSystemCollection(const Command& command);
 
 // Adds the entries of listCollections for those collections of the command's database on which its user has one of these
 // actions.

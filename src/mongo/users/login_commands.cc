@@ -58,8 +58,8 @@ absl::Status SaslContinue(Command& command) {
   std::string message;
   bool done = true;
   if (!login->proof) {
-    const absl::StatusOr<access::Logins::Success> success =
-        command.shared.proxy.guard->FinishLogin(login->conversation, PayloadOf(command), peer.address);
+    const absl::StatusOr<access::Logins::Success> success = command.shared.proxy.guard->FinishLogin(
+        login->conversation, PayloadOf(command), peer.address, peer.origin.server_address);
     // Applications search for the first two words.
     if (!success.ok())
       return Error(Code::kAuthenticationFailed, "Authentication failed: ", MessageOf(success.status()));

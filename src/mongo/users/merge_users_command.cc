@@ -3,7 +3,9 @@
 
 #include "access/mongo_roles.h"
 #include "access/user_copy.h"
+#include "common/feature_level.h"
 #include "mongo/admin.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "mongo/commands.h"
 #include "mongo/read/reading.h"
 #include "mongo/users/user_lookup.h"
@@ -26,17 +28,15 @@ Task ReadDumped(Command& command, std::string_view collection, std::string_view 
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadAll(command, kEmptyDocument, options, entries));
   std::erase_if(*entries,
                 [&](const std::string& entry) { return !database.empty() && TextOfEntry(entry, "db") != database; });
-  for (const std::string& entry : *entries) {
-    if (access::HasAuthenticationRestrictions(entry))
-      co_return Error(Code::kNotImplemented, TextOfEntry(entry, "_id"),
-                      " has authenticationRestrictions, which are not supported");
-  }
-  co_return absl::OkStatus();
+  const auto is_restricted = [](const std::string& entry) { return !access::RestrictionsOfMongo(entry).empty(); };
+  co_return std::ranges::any_of(*entries, is_restricted) ? NeedsVersion02(command, "authenticationRestrictions")
+                                                         : absl::OkStatus();
 }
 
 absl::Status AddDumpedUser(const Command& command, std::string_view entry, v1::RestoreUsersRequest* dumped) {
   const std::string_view database = TextOfEntry(entry, "db");
   v1::User& user = *dumped->add_users() = access::UserOfMongo(entry, command.FollowsMongoDb());
+  user.set_restrictions(std::string(access::RestrictionsOfMongo(entry)));
   if (std::ranges::count(dumped->users(), user.name(), &v1::User::name) > 1)
     return InvalidArgument("another database has a user with this name, which needs the compatibility mongodb");
   const bool by_sha1 = user.has_sha1_keys() && command.shared.proxy.guard->users().AllowsSha1();
@@ -54,6 +54,7 @@ absl::StatusOr<v1::RestoreUsersRequest> TranslateDumped(const Command& command, 
   for (const std::string& entry : roles) {
     absl::StatusOr<v1::CustomRole> role = access::CustomRoleOfMongo(entry);
     if (!role.ok()) return Annotate(role.status(), StrCat("role ", TextOfEntry(entry, "_id")));
+    role->set_restrictions(std::string(access::RestrictionsOfMongo(entry)));
     *dumped.add_roles() = *std::move(role);
   }
   for (const std::string& entry : users)
@@ -72,6 +73,8 @@ Request& AddUserChange(UserChanges* changes) {
 // What makes the existing users and roles equal to the dumped ones. The user who restores stays as it is, so that it can go on.
 UserChanges ChangesToReplace(const Command& command, const v1::RestoreUsersRequest& dumped) {
   UserChanges changes;
+  const bool can_restrict = command.shared.proxy.guard->users().feature_level() >= kVersion02Level;
+  const std::string unrestricted(can_restrict ? kEmptyDocument : "");
   for (const v1::CustomRole& role : dumped.roles()) {
     v1::RoleChange& change = *AddUserChange<v1::ChangeRoleRequest>(&changes).mutable_change();
     change.set_name(role.name());
@@ -80,12 +83,14 @@ UserChanges ChangesToReplace(const Command& command, const v1::RestoreUsersReque
     change.set_revoke_all_roles(true);
     *change.mutable_grant_privileges() = role.privileges();
     *change.mutable_grant_roles() = role.roles();
+    change.set_restrictions(role.restrictions().empty() ? unrestricted : role.restrictions());
   }
   for (const v1::User& user : dumped.users()) {
     const access::MongoName name = access::MongoNameOf(user);
     const access::SharedAccount present = ManagedUser(command, name.user, name.db);
     if (present != nullptr && present->user.name() == command.user()) continue;
     auto& update = AddUserChange<v1::UpdateUserRequest>(&changes) = access::UpdateToEqual(user);
+    if (user.restrictions().empty()) update.set_restrictions(unrestricted);
     if (present != nullptr) update.set_database(present->user.database());
   }
   return changes;

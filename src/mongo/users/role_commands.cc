@@ -5,6 +5,7 @@
 #include "access/mongo_roles.h"
 #include "mongo/admin.h"
 #include "mongo/commands.h"
+#include "mongo/users/user_lookup.h"
 
 namespace terrane::mongo {
 namespace {
@@ -30,11 +31,13 @@ access::Privileges ReadPrivileges(Command& command) {
 }
 
 Task SendRoleChange(Command& command, const v1::RoleChange& change) {
-  command.arguments.Refuse({"authenticationRestrictions"});
-  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   v1::ChangeRoleRequest request;
   v1::UserChangeResponse response;
   *request.mutable_change() = change;
+  const bool may_restrict = command.name == "createRole" || command.name == "updateRole";
+  if (may_restrict) request.mutable_change()->set_restrictions(ReadRestrictions(command));
+  if (!may_restrict) command.arguments.Refuse({"authenticationRestrictions"});
+  TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   co_return co_await CallAdmin(command, request, &response);
 }
 
@@ -73,6 +76,8 @@ access::Roles AskedRoles(const Command& command, const access::CustomRoles& cust
     if (with_built_in && !known.in_database.empty()) *roles.Add() = access::RoleOf(known, command.request.database);
     if (with_built_in && place.empty()) *roles.Add() = access::RoleOf(known, "");
   }
+  if (with_built_in && command.FollowsMongoDb() && !custom.contains({std::string(place), access::kShardingRole}))
+    *roles.Add() = access::NamedRole(access::kShardingRole, place);
   return roles;
 }
 
@@ -105,8 +110,9 @@ Task UpdateRole(Command& command) {
   v1::RoleChange change = BeginRoleChange(command, v1::RoleChange::UPDATE);
   change.set_revoke_all_privileges(command.arguments.Any("privileges").has_value());
   change.set_revoke_all_roles(command.arguments.Any("roles").has_value());
-  if (!change.revoke_all_privileges() && !change.revoke_all_roles())
-    command.arguments.Fail(Error(Code::kBadValue, "updateRole needs privileges or roles"));
+  if (!change.revoke_all_privileges() && !change.revoke_all_roles() &&
+      !command.arguments.Any("authenticationRestrictions"))
+    command.arguments.Fail(Error(Code::kBadValue, "updateRole needs privileges, roles or authenticationRestrictions"));
   *change.mutable_grant_privileges() = ReadPrivileges(command);
   *change.mutable_grant_roles() = ReadRoles(command);
   co_return co_await SendRoleChange(command, change);
@@ -151,7 +157,7 @@ Task RevokeFromRole(Command& command) {
 Task RolesInfo(Command& command) {
   const bool with_privileges = command.arguments.Flag("showPrivileges");
   const bool with_built_in = command.arguments.Flag("showBuiltinRoles");
-  command.arguments.Ignore({"showAuthenticationRestrictions"});
+  const bool with_restrictions = command.arguments.Flag("showAuthenticationRestrictions");
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   access::CustomRoles custom;
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchCustomRoles(command, &custom));
@@ -159,8 +165,15 @@ Task RolesInfo(Command& command) {
   ArrayBuilder roles;
   for (const v1::UserRole& role : AskedRoles(command, custom, with_built_in)) {
     const auto own = custom.find({role.database(), role.name()});
-    if (own != custom.end() || access::FindBuiltIn(role) != nullptr)
-      roles.Add(DescribeRole(role, own == custom.end() ? nullptr : &own->second, custom, rights, with_privileges));
+    if (own == custom.end() && access::FindBuiltIn(role) == nullptr && !access::IsShardingRole(role)) continue;
+    Builder info = DescribeRole(role, own == custom.end() ? nullptr : &own->second, custom, rights, with_privileges);
+    if (with_restrictions) {
+      const std::string_view direct = own == custom.end() ? std::string_view() : own->second.restrictions();
+      info.Append("authenticationRestrictions", InheritedRestrictions(direct, {}, custom));
+      info.Append("inheritedAuthenticationRestrictions",
+                  InheritedRestrictions("", access::Roles(&role, &role + 1), custom));
+    }
+    roles.Add(info);
   }
   command.reply.Append("roles", roles);
   co_return absl::OkStatus();

@@ -50,7 +50,7 @@ v1::ScramChoice ReadScramChoice(Command& command) {
 template <typename Request>
 std::string_view ReadPasswordAndData(Command& command, Request* request) {
   Arguments& arguments = command.arguments;
-  arguments.Refuse({"authenticationRestrictions"});
+  request->set_restrictions(ReadRestrictions(command));
   const std::string_view data = arguments.Document("customData");
   const bool can_store = command.shared.proxy.guard->users().feature_level() >= kVersion02Level;
   request->set_custom_data(
@@ -91,7 +91,8 @@ Task ChangeUserAndPassword(Command& command, Request& request) {
 absl::Status KeepHeldRoles(const Command& command, const v1::User& user, access::Roles* roles) {
   const auto custom = command.shared.proxy.guard->users().custom_roles();
   for (const v1::UserRole& role : *roles) {
-    if (access::FindBuiltIn(role) == nullptr && !custom->contains({role.database(), role.name()}))
+    if (access::FindBuiltIn(role) == nullptr && !access::IsShardingRole(role) &&
+        !custom->contains({role.database(), role.name()}))
       return Error(Code::kRoleNotFound, "no role ", access::RoleText(role));
   }
   const auto is_lacking = [&user](const v1::UserRole& role) { return !access::HasRole(user.roles(), role); };

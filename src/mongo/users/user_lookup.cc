@@ -4,8 +4,11 @@
 
 #include "access/mongo_roles.h"
 #include "access/needs.h"
+#include "common/feature_level.h"
 #include "mongo/admin.h"
+#include "mongo/catalog/collection_kinds.h"
 #include "mongo/commands.h"
+#include "mongo/protocol/versions.h"
 #include "mongo/read/local_pipeline.h"
 
 namespace terrane::mongo {
@@ -13,6 +16,7 @@ namespace {
 
 constexpr std::string_view kCollectionOfUsers = "admin.system.users";
 constexpr std::string_view kCollectionOfRoles = "admin.system.roles";
+constexpr std::string_view kCollectionOfVersions = "admin.system.version";
 
 bool MayViewUser(const Command& command, const v1::User& user) {
   return access::MayManage(command.account(), access::action::kViewUser, user.database(), user.roles());
@@ -83,7 +87,11 @@ absl::Status AnswerUsersInfo(Command& command) {
       info.Append("inheritedRoles", access::MongoRoles(access::WithIncluded(user.roles(), *custom)));
       info.Append("inheritedPrivileges", access::MongoPrivileges(grants.List()));
     }
-    if (with_restrictions) info.Append("authenticationRestrictions", ArrayBuilder());
+    if (with_restrictions || (with_privileges && command.FollowsMongoDb())) {
+      info.AppendArray("authenticationRestrictions",
+                       user.restrictions().empty() ? kEmptyDocument : user.restrictions());
+      info.Append("inheritedAuthenticationRestrictions", InheritedRestrictions("", user.roles(), *custom));
+    }
     found.push_back(info.Append("mechanisms", MechanismsOfUser(user, directory.AllowsSha1())).Finish());
   }
   TERRANE_RETURN_IF_ERROR(KeepMatches(filter, &found));
@@ -96,8 +104,11 @@ absl::Status AnswerUsersInfo(Command& command) {
 Documents VisibleUsers(const Command& command) {
   Documents documents;
   for (const access::SharedAccount& account : command.shared.proxy.guard->users().All()) {
-    if (MayViewUser(command, account->user))
-      documents.push_back(DescribeUser(account->user, /*with_credentials=*/true, /*with_custom_data=*/true).Finish());
+    const v1::User& user = account->user;
+    if (!MayViewUser(command, user)) continue;
+    Builder entry = DescribeUser(user, /*with_credentials=*/true, /*with_custom_data=*/true);
+    if (!user.restrictions().empty()) entry.AppendArray("authenticationRestrictions", user.restrictions());
+    documents.push_back(entry.Finish());
   }
   return documents;
 }
@@ -111,8 +122,18 @@ Documents VisibleRoles(const Command& command) {
     const std::string database = role.database().empty() ? access::kAdminDatabase : role.database();
     Builder entry = Object("_id", StrCat(database, ".", role.name())).Append("role", role.name());
     entry.Append("db", database).Append("privileges", access::MongoPrivileges(role.privileges()));
-    documents.push_back(entry.Append("roles", access::MongoRoles(role.roles())).Finish());
+    entry.Append("roles", access::MongoRoles(role.roles()));
+    if (!role.restrictions().empty()) entry.AppendArray("authenticationRestrictions", role.restrictions());
+    documents.push_back(entry.Finish());
   }
+  return documents;
+}
+
+Documents VersionsOfAdmin(const Command& command) {
+  const access::UserDirectory& directory = command.shared.proxy.guard->users();
+  Documents documents = {Object("_id", "featureCompatibilityVersion").Append("version", kFeatureVersion).Finish()};
+  if (directory.HasUsers() || !directory.custom_roles()->empty())
+    documents.push_back(Object("_id", "authSchema").Append("currentVersion", 5).Finish());
   return documents;
 }
 
@@ -129,6 +150,30 @@ access::SharedAccount ManagedUser(const Command& command, std::string_view name,
   return database == access::kAdminDatabase || is_external || is_own ? account : nullptr;
 }
 
+std::string ReadRestrictions(Command& command) {
+  constexpr std::string_view kName = "authenticationRestrictions";
+  if (command.shared.proxy.guard->users().feature_level() < kVersion02Level) {
+    if (command.arguments.IsSet(kName)) command.arguments.Fail(NeedsVersion02(command, kName));
+    return "";
+  }
+  if (!command.arguments.Any(kName)) return "";
+  return std::string(command.arguments.IsSet(kName) ? command.arguments.Array(kName) : kEmptyDocument);
+}
+
+ArrayBuilder InheritedRestrictions(std::string_view own, const access::Roles& roles,
+                                   const access::CustomRoles& custom) {
+  ArrayBuilder lists;
+  const auto add = [&lists](std::string_view list) {
+    if (list.size() > kEmptyDocument.size()) lists.Add(ValueView(Type::kArray, list));
+  };
+  add(own);
+  for (const v1::UserRole& role : access::WithIncluded(roles, custom)) {
+    if (const auto known = custom.find({role.database(), role.name()}); known != custom.end())
+      add(known->second.restrictions());
+  }
+  return lists;
+}
+
 ArrayBuilder LoginMechanisms(const Command& command, std::string_view user) {
   const access::UserDirectory& directory = command.shared.proxy.guard->users();
   if (!directory.AllowsSha1()) return ArrayBuilder().Add(access::kScramSha256.name);
@@ -140,13 +185,16 @@ ArrayBuilder LoginMechanisms(const Command& command, std::string_view user) {
 }
 
 bool ShowsUsersOrRoles(const Command& command) {
-  return (command.collection == kCollectionOfUsers || command.collection == kCollectionOfRoles) &&
+  return (command.collection == kCollectionOfUsers || command.collection == kCollectionOfRoles ||
+          command.collection == kCollectionOfVersions) &&
          command.FollowsMongoDb();
 }
 
 Task ReadUsersOrRoles(Command& command, Documents* documents) {
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
-  *documents = command.collection == kCollectionOfUsers ? VisibleUsers(command) : VisibleRoles(command);
+  *documents = command.collection == kCollectionOfUsers   ? VisibleUsers(command)
+               : command.collection == kCollectionOfRoles ? VisibleRoles(command)
+                                                          : VersionsOfAdmin(command);
   co_return absl::OkStatus();
 }
 

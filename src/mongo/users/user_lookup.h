@@ -13,7 +13,12 @@ access::SharedAccount ManagedUser(const Command& command, std::string_view name,
 // For hello's saslSupportedMechs. `user` is DATABASE.NAME.
 ArrayBuilder LoginMechanisms(const Command& command, std::string_view user);
 
-// Whether command.collection is admin.system.users or admin.system.roles, and shows those of the cluster.
+// The option authenticationRestrictions, as v1::User::restrictions.
+std::string ReadRestrictions(Command& command);
+// Those of the roles and of all that they include, each as a list of its own, after `own` unless that is empty.
+ArrayBuilder InheritedRestrictions(std::string_view own, const access::Roles& roles, const access::CustomRoles& custom);
+
+// Whether command.collection is system.users, system.roles or system.version of admin, and shows those of the cluster.
 bool ShowsUsersOrRoles(const Command& command);
 // Its documents, as far as the command's user may see them.
 Task ReadUsersOrRoles(Command& command, Documents* documents);

@@ -195,13 +195,13 @@ class Follow(MongodbCase):
         self.theirs.command("createRole", "clerk", roles=["dbAdmin"],
                             privileges=[{"resource": {"db": "shop", "collection": "orders"}, "actions": ["find"]}])
         self.addCleanup(self.theirs.command, "dropRole", "clerk")
-        self.theirs.command("createUser", "ann", pwd="first", roles=["clerk", "enableSharding"])
+        self.theirs.command("createUser", "ann", pwd="first", roles=["clerk", "enableSharding", {"role": "__system", "db": "admin"}])
         self.addCleanup(self.theirs.command, "dropUser", "ann")
         self.rig.write_plan(users=True, oplog_minutes=0)
         texts = [one["text"] for one in self.findings(code=1) if one["level"] == "before run"]
         self.assertEqual(sorted(texts), ["user admin.app: Terrane has a user with this name",
-                                         "user shop.ann role shop.enableSharding: Terrane has no such role"])
-        self.follow(users=True, leave_out=["user admin.app", "user admin.root", "user shop.ann role shop.enableSharding"])
+                                         "user shop.ann role admin.__system: Terrane has no such role"])
+        self.follow(users=True, leave_out=["user admin.app", "user admin.root", "user shop.ann role admin.__system"])
         self.addCleanup(self.rig.admin.shop.command, "dropUser", "ann")
         self.theirs.command("updateUser", "ann", pwd=PASSWORD)
         self.rig.cutover("switch")
