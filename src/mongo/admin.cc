@@ -3,6 +3,7 @@
 #include <string>
 
 #include "access/rights.h"
+#include "mongo/catalog/uncommitted.h"
 #include "rpc/any_method.h"
 
 namespace terrane::mongo {
@@ -73,8 +74,9 @@ Task CreateUnsharded(Command& command) {
   v1::CreateUnshardedRequest request;
   v1::CreateCollectionResponse response;
   request.set_name(command.collection);
+  request.set_unlisted_until_ms(UnlistedUntil(command));
   const absl::Status status = co_await CallAdmin(command, request, &response);
-  NoteCreation(command, status.ok());
+  if (status.ok()) co_return co_await NoteCreation(command, /*is_new=*/true);
   co_return absl::IsInvalidArgument(status) ? WithCode(status, Code::kInvalidNamespace) : status;
 }
 

@@ -13,7 +13,6 @@
 #include "common/machine_memory.h"
 #include "common/timer.h"
 #include "document/object_id.h"
-#include "mongo/catalog/uncommitted.h"
 #include "mongo/monitoring/counters.h"
 #include "mongo/monitoring/profiler.h"
 #include "mongo/monitoring/usage.h"
@@ -23,6 +22,7 @@
 #include "mongo/session/sessions.h"
 #include "mongo/task.h"
 #include "proxy/server/entrance.h"
+#include "proxy/transaction/transaction.h"
 
 namespace terrane::mongo {
 
@@ -70,7 +70,6 @@ struct Shared {
   CallCounter statements{""};  // that fill cursors
   Cursors cursors;
   Sessions sessions;
-  Creators creators;
   Profiler profiler;
   Counters counters;
   Usage usage;
@@ -79,6 +78,8 @@ struct Shared {
   Timer timer;
   Executor workers{"mongo", ThreadsForBackground()};  // for calls to the metadata service
 
+  // The parameter syncdelay. Each value is met, because a write is on disk before it is acknowledged.
+  std::atomic<double> sync_delay{60};
   std::atomic<bool> changes_zones{false};  // such commands read and then write, so they take turns
 
   std::mutex peers_mutex;

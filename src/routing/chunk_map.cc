@@ -201,6 +201,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection.indexes = IndexesWhere(message, IsVisibleIndex);
     collection.global_indexes = IndexesWhere(message, IsAnnouncedIndex);
     collection.spread = message.spread();
+    collection.unlisted_until_ms = message.unlisted_until_ms();
     collection.replaces = CollectionId(message.replaces());
     collection.keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;

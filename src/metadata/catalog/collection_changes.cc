@@ -76,6 +76,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
   *command.mutable_create_unsharded() = std::move(with_options);
   command.mutable_create_unsharded()->set_name(request.name());
   command.mutable_create_unsharded()->set_writer(request.writer());
+  command.mutable_create_unsharded()->set_unlisted_until_ms(request.unlisted_until_ms());
   command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   return AwaitCreation(node, backend, result.collection(),

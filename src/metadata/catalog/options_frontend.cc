@@ -223,6 +223,7 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
   create.set_name(request.name());
   create.set_request_id(request.request_id());
   create.set_writer(request.writer());
+  create.set_unlisted_until_ms(request.unlisted_until_ms());
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse created,
                            CreateUnsharded(node, backend, create, deadline, std::move(command)));
   // A pipeline looks for views in the routes that its proxy has.
@@ -285,6 +286,15 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   return Unavailable("not all shards of ", request.name(), " have the new options yet");
 }
 
+absl::StatusOr<v1::Collection> EndUnlistedTime(Node& node, const std::string& name, MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.mutable_configure_collection()->set_name(name);
+  command.mutable_configure_collection()->set_lists(true);
+  TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+  return result.collection();
+}
+
 }  // namespace
 
 absl::StatusOr<v1::ConfigureCollectionResponse> ConfigureCollection(Node& node, CollectionBackend& backend,
@@ -292,6 +302,10 @@ absl::StatusOr<v1::ConfigureCollectionResponse> ConfigureCollection(Node& node, 
                                                                     MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
   v1::ConfigureCollectionResponse response;
+  if (request.lists()) {
+    TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(), EndUnlistedTime(node, request.name(), deadline));
+    return response;
+  }
   if (request.dry_run() || request.index().unique()) {
     TERRANE_ASSIGN_OR_RETURN(response, SearchBeforeUnique(node, request, deadline));
     if (request.dry_run()) return response;

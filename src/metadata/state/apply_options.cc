@@ -97,6 +97,12 @@ absl::Status Transition::CheckView(const std::string& name, const v1::Collection
 
 absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.name()));
+  if (command.lists()) {  // shards and change streams need not know that
+    Change();
+    entry->record.clear_unlisted_until_ms();
+    *out_.delta.add_collections() = *out_.result.mutable_collection() = entry->record;
+    return absl::OkStatus();
+  }
   if (command.writer() != 0) TERRANE_RETURN_IF_ERROR(CheckWriter(entry->record, command.writer()));
   v1::Collection next = *out_.result.mutable_collection() = entry->record;
   if (command.has_options()) MergeOptions(command.options(), next.mutable_options());

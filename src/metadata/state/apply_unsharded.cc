@@ -28,6 +28,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& comma
   TERRANE_RETURN_IF_ERROR(CheckView(command.name(), command.options()));
   v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, {}).record;
   record.set_unsharded(true);
+  record.set_unlisted_until_ms(command.unlisted_until_ms());
   CloseForWriter(command.writer(), &record);
   if (command.has_options()) *record.mutable_options() = command.options();
   if (command.options().has_capped_bytes())

@@ -2,6 +2,7 @@
 #include "document/collection_kind.h"
 #include "mongo/admin.h"
 #include "mongo/catalog/index_specs.h"
+#include "mongo/catalog/uncommitted.h"
 #include "mongo/commands.h"
 #include "mongo/read/expression_errors.h"
 #include "mongo/read/local_pipeline.h"
@@ -101,8 +102,7 @@ Task ListCollections(Command& command) {
   for (const std::string& name : names) {
     if (!command.account().grants.Allow(access::Need::On(name, need.actions, access::Need::Kind::kOne))) continue;
     bool is_hidden = false;
-    if (command.shared.creators.Of(name) != nullptr)
-      TERRANE_CO_RETURN_IF_ERROR(co_await IsUncommitted(command, name, &is_hidden));
+    if (MayBeUncommitted(command, name)) TERRANE_CO_RETURN_IF_ERROR(co_await IsUncommitted(command, name, &is_hidden));
     if (is_hidden) continue;
     const routing::CollectionRoutes& routes = *map->FindCollection(name);
     const v1::CollectionOptions& own =

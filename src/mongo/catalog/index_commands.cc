@@ -13,6 +13,7 @@
 #include "mongo/commands.h"
 #include "mongo/read/reading.h"
 #include "mongo/rehearsal/checks.h"
+#include "mongo/server/system_collections.h"
 #include "mongo/sharding/key_index.h"
 #include "proxy/write/failed_index.h"
 
@@ -280,8 +281,7 @@ Task CreateIndexes(Command& command) {
     if (status.ok() && command.transaction != nullptr) status = co_await CheckInTransaction(command, present, wanted);
     if (status.ok() && std::ranges::any_of(wanted, IsIdIndex)) status = co_await FitIdIndex(command);
     if (status.ok()) status = co_await BuildIndexes(command, present, wanted, &command.reply);
-
-    if (status.ok()) NoteCreation(command, is_new);
+    if (status.ok()) status = co_await NoteCreation(command, is_new);
     if (status.ok()) command.reply.Append("createdCollectionAutomatically", is_new);
     if (attempt == kAttempts || (!IsMissingCollection(status) && !absl::IsFailedPrecondition(status))) co_return status;
   }
@@ -310,7 +310,11 @@ Task ListIndexes(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   Indexes present;
   v1::CollectionOptions kind;
-  const absl::Status status = co_await FetchListedIndexes(command, &present, &kind);
+  absl::Status status = co_await FetchListedIndexes(command, &present, &kind);
+  if (IsMissingCollection(status) && IsListedSystemCollection(command)) {
+    present.assign(1, IdIndex());
+    status = absl::OkStatus();
+  }
   bool is_hidden = false;
   if (status.ok()) TERRANE_CO_RETURN_IF_ERROR(co_await IsUncommitted(command, command.collection, &is_hidden));
   if (IsMissingCollection(status) || is_hidden)

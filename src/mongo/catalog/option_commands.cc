@@ -7,6 +7,7 @@
 #include "mongo/admin.h"
 #include "mongo/catalog/collection_kinds.h"
 #include "mongo/catalog/index_specs.h"
+#include "mongo/catalog/uncommitted.h"
 #include "mongo/collations.h"
 #include "mongo/commands.h"
 #include "mongo/rehearsal/checks.h"
@@ -217,12 +218,14 @@ Task Create(Command& command) {
   v1::ConfigureCollectionResponse response;
   // MongoDB's manual says to do that for a larger profile. A stored collection would hide it.
   if (IsProfile(command.collection) && request.options().has_capped_bytes()) co_return absl::OkStatus();
+  request.set_unlisted_until_ms(UnlistedUntil(command));
   Task creation =
       request.options().ByteSizeLong() == 0 ? CreateUnsharded(command) : ChangeCollections(command, request, &response);
   const absl::Status status = co_await std::move(creation);
-  NoteCreation(command, status.ok());
+  if (status.ok()) co_return co_await NoteCreation(command, /*is_new=*/true);
   if (!absl::IsAlreadyExists(status)) co_return status;
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  TERRANE_CO_RETURN_IF_ERROR(co_await NoteCreation(command, /*is_new=*/false));
   if (SameKey(proxy::OptionsOf(*KnownOptions(command)).Finish(), proxy::OptionsOf(request.options()).Finish()))
     co_return absl::OkStatus();
   co_return Error(Code::kNamespaceExists, "Collection ", command.collection,

@@ -1,33 +1,59 @@
 #include "mongo/catalog/uncommitted.h"
 
-#include "mongo/command.h"
+#include "common/feature_level.h"
+#include "common/transaction_limits.h"
+#include "mongo/admin.h"
 
 namespace terrane::mongo {
+namespace {
 
-void Creators::Set(const std::string& collection, const std::shared_ptr<proxy::Transaction>& creator) {
-  const std::lock_guard lock(mutex_);
-  by_collection_[collection] = creator;
-  std::erase_if(by_collection_, [](const auto& entry) { return entry.second.expired(); });
+Task ListForAll(Command& command, const std::string& collection) {
+  v1::ConfigureCollectionRequest request;
+  v1::ConfigureCollectionResponse response;
+  request.set_name(collection);
+  request.set_lists(true);
+  const absl::Status status = co_await CallAdminAsProxy(command, request, &response);
+  co_return IsMissingCollection(status) ? absl::OkStatus() : status;
 }
 
-std::shared_ptr<proxy::Transaction> Creators::Of(const std::string& collection) const {
-  std::unique_lock lock(mutex_);
-  const auto found = by_collection_.find(collection);
-  if (found == by_collection_.end()) return nullptr;
-  const std::shared_ptr<proxy::Transaction> creator = found->second.lock();
-  lock.unlock();
-  return creator != nullptr && creator->IsOpen() ? creator : nullptr;
+}  // namespace
+
+int64_t UnlistedUntil(const Command& command) {
+  const proxy::Entrance& proxy = command.shared.proxy;
+  if (command.transaction == nullptr || !command.FollowsMongoDb() ||
+      proxy.routes->Get()->feature_level() < kVersion02Level)
+    return 0;
+  return (proxy.hybrid_clock->Present() + kTransactionLifetime).count();
 }
 
-void NoteCreation(const Command& command, bool is_new) {
-  Creators& creators = command.shared.creators;
-  if (creators.Of(command.collection) == command.transaction) return;
-  creators.Set(command.collection, is_new && command.FollowsMongoDb() ? command.transaction : nullptr);
+Task NoteCreation(Command& command, bool is_new) {
+  if (is_new && UnlistedUntil(command) != 0) command.transaction->NoteCreated(command.collection);
+  if (is_new || !MayBeUncommitted(command, command.collection) ||
+      (command.transaction != nullptr && command.transaction->created().contains(command.collection)))
+    co_return absl::OkStatus();
+  co_return co_await ListForAll(command, command.collection);
+}
+
+Task ListCreatedCollections(Command& command) {
+  const auto transaction = command.shared.proxy.transactions->Find(*command.transaction_id);
+  if (!transaction.ok()) co_return absl::OkStatus();
+  const std::set<std::string> created = (*transaction)->created();
+  for (const std::string& name : created) TERRANE_CO_RETURN_IF_ERROR(co_await ListForAll(command, name));
+  co_return absl::OkStatus();
+}
+
+bool MayBeUncommitted(const Command& command, const std::string& collection) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(collection);
+  return routes != nullptr && routes->unlisted_until_ms != 0 &&
+         routes->unlisted_until_ms > command.shared.proxy.hybrid_clock->Present().count();
 }
 
 Task IsUncommitted(Command& command, const std::string& collection, bool* is_uncommitted) {
   *is_uncommitted = false;
-  if (command.shared.creators.Of(collection) == nullptr) co_return absl::OkStatus();
+  if (!MayBeUncommitted(command, collection)) co_return absl::OkStatus();
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));  // the transaction may just have ended
+  if (!MayBeUncommitted(command, collection)) co_return absl::OkStatus();
   v1::FindOneRequest request;
   v1::FindOneResponse response;
   request.set_collection(collection);

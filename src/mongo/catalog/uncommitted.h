@@ -1,34 +1,24 @@
-// A transaction makes a collection at once, because its writes need one. While it is open, the lists of its proxy leave the
-// collection out, unless another client has created or filled it too.
+// A transaction makes a collection at once, because its writes need one. While it is open, all proxies leave the collection
+// out of their lists, unless another client has created or filled it too. The collection's record has a time at which that
+// ends anyway, because the transaction's proxy may die.
 #pragma once
 
-#include <map>
-#include <memory>
-#include <mutex>
+#include <cstdint>
 #include <string>
 
-#include "mongo/task.h"
-#include "proxy/transaction/transaction.h"
+#include "mongo/command.h"
 
 namespace terrane::mongo {
 
-class Command;
-
-// Thread-safe.
-class Creators {
- public:
-  // Null: the collection is there for all.
-  void Set(const std::string& collection, const std::shared_ptr<proxy::Transaction>& creator);
-  // Null unless it is still open.
-  std::shared_ptr<proxy::Transaction> Of(const std::string& collection) const;
-
- private:
-  mutable std::mutex mutex_;
-  std::map<std::string, std::weak_ptr<proxy::Transaction>> by_collection_;
-};
-
+// For the request that creates command.collection; see v1::Collection::unlisted_until_ms.
+int64_t UnlistedUntil(const Command& command);
 // The command has made command.collection, or would have made it.
-void NoteCreation(const Command& command, bool is_new);
+Task NoteCreation(Command& command, bool is_new);
+// Call it before the command's transaction commits or aborts.
+Task ListCreatedCollections(Command& command);
+
+// Cheap. True: ask IsUncommitted.
+bool MayBeUncommitted(const Command& command, const std::string& collection);
 Task IsUncommitted(Command& command, const std::string& collection, bool* is_uncommitted);
 
 }  // namespace terrane::mongo

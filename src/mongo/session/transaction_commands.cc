@@ -1,4 +1,5 @@
 // commitTransaction, abortTransaction, and what surrounds the statements of a transaction.
+#include "mongo/catalog/uncommitted.h"
 #include "mongo/commands.h"
 #include "rpc/status.h"
 
@@ -57,6 +58,7 @@ Task CommitTransaction(Command& command) {
             "this proxy does not know the transaction, and cannot tell whether another one has committed it"),
         v1::ErrorDetail::OUTCOME_FORGOTTEN);
   }
+  TERRANE_CO_RETURN_IF_ERROR(co_await ListCreatedCollections(command));
   const absl::Status status = co_await UntilDone([&](frames::Done done) {
     command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
   });
@@ -66,6 +68,8 @@ Task CommitTransaction(Command& command) {
 
 Task AbortTransaction(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  const absl::Status listed = co_await ListCreatedCollections(command);
+  listed.IgnoreError();  // then they are listed later
   const absl::Status status = co_await UntilDone(
       [&](frames::Done done) { command.shared.proxy.transactions->Abort(*command.transaction_id, std::move(done)); });
   command.shared.cursors.KillOfTransaction(command.session);

@@ -96,6 +96,15 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // Takes what the catalog has answered for a name. Returns its error, or SNAPSHOT_UNAVAILABLE if the name meant something
   // else at the time of the snapshot.
   absl::Status NoteOpened(std::string_view name, const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened);
+  // The names of the collections that its statements have made.
+  void NoteCreated(const std::string& name) {
+    const std::lock_guard lock(mutex_);
+    created_.insert(name);
+  }
+  std::set<std::string> created() const {
+    const std::lock_guard lock(mutex_);
+    return created_;
+  }
   // Aborts the transaction, if it is still open.
   void Fail(const absl::Status& why) override;
 
@@ -165,6 +174,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   bool in_doubt_ = false;          // a commit was sent, and its answer is unknown
   bool has_tried_commit_ = false;  // another proxy may now decide, so the locks are left to their lease
   int64_t statements_ = 0;
+  std::set<std::string> created_;
   uint64_t time_;
   WriteSet changes_;
   std::optional<SentChanges> sent_;  // set once it has become large
