@@ -1,5 +1,6 @@
 // cloneCollectionAsCapped and convertToCapped. Both fill a temporary collection, and then rename it. So after an error,
 // all is as it was.
+#include "common/feature_level.h"
 #include "common/random.h"
 #include "mongo/commands.h"
 #include "mongo/read/reading.h"
@@ -34,7 +35,7 @@ class CappedCopy {
     co_return co_await CleanUp(status);
   }
 
-  // The source is closed meanwhile, because the copy would lack later writes.
+  // Writes to the source wait meanwhile, because the copy would lack them.
   Task Convert() {
     if (!LooksUnsharded(source_))
       co_return Error(Code::kIllegalOperation, source_.name(), " is sharded, and a capped collection cannot be");
@@ -95,6 +96,8 @@ class CappedCopy {
     request.set_name(name);
     request.mutable_gate()->set_number(number);
     request.mutable_gate()->set_closed(closed);
+    request.mutable_gate()->set_holds_writes(closed &&
+                                             command_.shared.proxy.routes->Get()->feature_level() >= kVersion02Level);
     co_return co_await CallAdminAsProxy(command_, request, &response);
   }
 

@@ -33,6 +33,8 @@ NextMove Decide(const absl::Status& status, const std::optional<ErrorDetail>& de
     case ErrorDetail::ROUTE_AHEAD:
     case ErrorDetail::CHUNK_MOVING:
       return NextMove::kPause;
+    case ErrorDetail::WRITES_CLOSED:
+      return absl::IsUnavailable(status) ? NextMove::kPause : NextMove::kReturn;
     case ErrorDetail::DOCUMENT_LOCKED:
       return repeatable ? NextMove::kSendAgain : NextMove::kReturn;
     case ErrorDetail::NOT_LEADER:

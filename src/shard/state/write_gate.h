@@ -12,10 +12,14 @@
 
 namespace terrane::shard {
 
-// `copy` may be null. kFailedPrecondition with WRITES_CLOSED.
+// `copy` may be null. WRITES_CLOSED, with kUnavailable if the write should wait, or else with kFailedPrecondition.
 inline absl::Status CheckWriteGate(const IndexesOfCopy* copy, uint64_t writer) {
   const uint64_t admitted = copy != nullptr && copy->write_gate.closed() ? copy->write_gate.number() : 0;
   if (writer == admitted) return absl::OkStatus();
+  if (writer == 0 && copy->write_gate.holds_writes()) {
+    return rpc::WithReason(Unavailable("the collection is being converted; if not, run `terrane collection open`"),
+                           terrane::v1::ErrorDetail::WRITES_CLOSED);
+  }
   return rpc::WithReason(writer == 0 ? FailedPrecondition("the collection is closed to writes, by a cutover or by ",
                                                           "`terrane collection close`")
                                      : FailedPrecondition("the collection no longer admits writer ", writer),
