@@ -10,7 +10,7 @@ import bson
 from bson import Decimal128
 from expression_errors import code_of
 from nodes_of_test import Node, driver
-from site_of_test import SOURCE, Site, wait_until
+from site_of_test import SOURCE, Cluster, Site, wait_until
 
 
 def stream_batches(shop: Any) -> None:
@@ -95,24 +95,40 @@ def announce_changes(shop: Any) -> None:
     assert next(events)["operationDescription"]["dropTarget"] == replaced
 
 
-def hide_uncommitted(shop: Any) -> None:
-    names = {"created", "inserted", "with_index", "also_filled", "also_created"}
+def give_post_images(shop: Any) -> None:
+    shop.create_collection("imaged", changeStreamPreAndPostImages={"enabled": True})
+    events = shop.watch([{"$match": {"operationType": "update"}}], full_document="whenAvailable")
+    for collection in shop.plain, shop.imaged:
+        collection.insert_one({"_id": 1})
+        collection.update_one({}, {"$set": {"n": 1}})
+    first, second = next(events), next(events)
+    assert (first["fullDocument"], second["fullDocument"]) == (None, {"_id": 1, "n": 1}) and "fullDocumentBeforeChange" not in second
+
+
+def hide_uncommitted_at_all_proxies(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "1", "--replicas", "1", "--metadata", "1", "--proxies", "2", secured=False)
+    shop, beside = cluster.mongo().shop, cluster.mongo(proxy="p2").shop
+    names = {"created", "with_options", "inserted", "with_index", "also_filled", "also_created", "also_indexed"}
     with shop.client.start_session() as session, session.start_transaction():
         shop.command("create", "created", session=session)
-        shop.with_index.create_index("a", session=session)
-        for name in "inserted", "also_filled", "also_created":
+        shop.command("create", "with_options", validator={"n": 1}, session=session)
+        for name in "inserted", "also_filled", "also_created", "also_indexed":
             shop[name].insert_one({}, session=session)
-        assert not names & set(shop.list_collection_names()) and not shop.with_index.index_information()
-        shop.also_filled.insert_one({})
-        shop.create_collection("also_created")
-        assert names & set(shop.list_collection_names()) == {"also_filled", "also_created"}
-    assert names <= set(shop.list_collection_names()) and "a_1" in shop.with_index.index_information()
+        for field in "ab":
+            shop.with_index.create_index(field, session=session)
+        for database in shop, beside:
+            assert not database.list_collection_names() and not database.with_index.index_information()
+        beside.also_filled.insert_one({})
+        beside.create_collection("also_created")
+        beside.also_indexed.create_index("_id")
+        assert set(shop.list_collection_names()) == {"also_filled", "also_created", "also_indexed"}
+    assert "a_1" in beside.with_index.index_information() and set(beside.list_collection_names()) == names
 
 
 def answer_as_mongodb(site: Site) -> None:
     shop = driver(site, Node(site, "node").start()).shop
     for check in (stream_batches, return_keys, list_background, round_buckets, calculate, tell_the_time, announce_changes,
-                  hide_uncommitted):
+                  give_post_images):
         check(shop)
     shop.keyed.create_index("tags")
     assert code_of(shop, {"find": "keyed", "filter": {"tags": 9}, "returnKey": True}) == 238

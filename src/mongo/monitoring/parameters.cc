@@ -1,6 +1,7 @@
 #include "mongo/monitoring/parameters.h"
 
 #include <algorithm>
+#include <cmath>
 
 #include "common/expiry_schedule.h"
 #include "common/logging.h"
@@ -45,6 +46,16 @@ ServerParameter DurationParameter(std::string_view name, std::atomic<Duration>* 
           }};
 }
 
+absl::Status ChangeSyncDelay(Shared* shared, ValueView given) {
+  constexpr double kLongest = 3600;
+  const double seconds =
+      given.type() == Type::kDouble ? given.AsDouble() : static_cast<double>(given.ToInt64().value_or(-1));
+  if (std::isnan(seconds) || seconds < 0 || seconds > kLongest)
+    return Error(Code::kBadValue, "expected a number from 0 to ", kLongest);
+  shared->sync_delay = seconds;
+  return absl::OkStatus();
+}
+
 std::vector<ServerParameter> ServerParameters(Shared& shared) {
   ArrayBuilder mechanisms;
   mechanisms.Add("MONGODB-X509");
@@ -64,6 +75,7 @@ std::vector<ServerParameter> ServerParameters(Shared& shared) {
       {"notablescan", Value::Bool(false)},
       FlagParameter("quiet", &shared.verbosity.quiet),
       {"requireApiVersion", Value::Bool(false)},
+      {"syncdelay", Value::Double(shared.sync_delay), std::bind_front(ChangeSyncDelay, &shared)},
       {"transactionLifetimeLimitSeconds", Narrow(kTransactionLifetime.count())},
   };
   if (shared.proxy.is_in_node) {

@@ -71,6 +71,7 @@ absl::StatusOr<v1::ReadChangesRequest> RequestOfStream(const Command& command, s
   const bool has_documents = full == "updateLookup" || full == "whenAvailable" || full == "required";
   request.set_look_up(request.each_write() && full == "updateLookup");
   request.set_full_document(has_documents && !request.look_up());
+  request.set_only_with_images(request.each_write() && full == "whenAvailable");
   if (!has_documents && !full.empty() && full != "default") {
     options.Fail(Error(Code::kBadValue, "field '$changeStream.fullDocument' is '", full,
                        "'; expected default, updateLookup, whenAvailable or required"));

@@ -198,6 +198,10 @@ class ChangeMerge {
   }
 
   absl::Status AddFullDocument(const v1::ShardChange& change, Builder* event) {
+    if (round_.only_with_images && change.kind() == v1::ShardChange::UPDATE && change.before().empty()) {
+      event->AppendNull("fullDocument");
+      return absl::OkStatus();
+    }
     std::string found;
     const CollectionName& last = *names_[change.collection_id()].back();
     if (change.has_moved() && round_.look_up && (last.until() == 0 || last.resharded())) {
@@ -356,7 +360,7 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
   for (const CollectionName& name : round.sources.names()) request.add_collections(name.collection_id());
   std::sort(request.mutable_collections()->begin(), request.mutable_collections()->end());
   request.set_full_document(round.full_document);
-  request.set_pre_images(round.pre_images != v1::ReadChangesRequest::OFF);
+  request.set_pre_images(round.pre_images != v1::ReadChangesRequest::OFF || round.only_with_images);
   // A client that takes few events at a time would have the rest read again and again.
   const bool few = round.limit > 0 && round.pipeline.steps().empty();
   const int64_t bytes = few ? std::min(kChangePageBytes, round.limit * int64_t{2048}) : kChangePageBytes;

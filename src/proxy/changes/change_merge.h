@@ -25,6 +25,7 @@ struct ChangeRound {
   ChangePosition from;
   uint64_t until = 0;  // at least from.time - 1
   bool full_document = false;
+  bool only_with_images = false;
   bool each_write = false;
   // Set: events of updates have the present document. It is called for those whose shard no longer has it, with the name of
   // the collection and the document's key. Empty: there is none.

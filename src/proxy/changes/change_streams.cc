@@ -57,6 +57,7 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   ChangeRound round;
   round.scope = scope;
   round.full_document = request.full_document();
+  round.only_with_images = request.full_document() && request.only_with_images();
   round.pre_images = request.pre_images();
   round.expanded = request.expanded();
   round.limit = request.limit();
