@@ -121,7 +121,7 @@ void PrintShapes(const Cli& cli, const std::map<std::string, Report>& reports) {
     cli.json ? cli.Line(ShapeJson(entry->first, entry->second)) : PrintShape(cli, entry->first, entry->second);
 }
 
-// Both return the number of shapes with findings.
+// Both return the number of shapes with findings. A refusal on `admin` is none: the application may not depend on it.
 int64_t SumUpReads(const Cli& cli, const std::map<std::string, ShapeReport>& shapes) {
   int64_t replayed = 0, with_findings = 0;
   for (const auto& [shape, report] : shapes) {
@@ -135,11 +135,12 @@ int64_t SumUpReads(const Cli& cli, const std::map<std::string, ShapeReport>& sha
 }
 
 int64_t SumUpChecks(const Cli& cli, const std::map<std::string, CheckReport>& shapes) {
-  int64_t judged = 0, refused = 0;
+  int64_t judged = 0, refused = 0, findings = 0;
   std::map<std::string, int64_t> by_depth;
   for (const auto& [shape, report] : shapes) {
     judged += report.judged;
     refused += report.refusals > 0 ? 1 : 0;
+    findings += report.refusals > 0 && !report.is_of_admin ? 1 : 0;
     ++by_depth[report.depth];
   }
   std::string depths;
@@ -147,7 +148,7 @@ int64_t SumUpChecks(const Cli& cli, const std::map<std::string, CheckReport>& sh
   if (!cli.json && !shapes.empty())
     cli.Line(StrCat("checked ", Plural(judged, "command"), " of ", Plural(std::ssize(shapes), "shape"),
                     " (depth: ", depths, "): ", Count(refused), " with refusals"));
-  return refused;
+  return findings;
 }
 
 void WarnOfUnchecked(Cli& cli, const CommandChecker& checker) {

@@ -126,6 +126,14 @@ class ShadowCase(MongodbCase):
 
 
 class FromReplicaSet(ShadowCase):
+    def test_a_refused_command_of_an_agent_is_no_finding(self) -> None:
+        fill(self.theirs)
+        self.follow()
+        with self.recorded() as logs:
+            self.theirs.orders.find_one({"_id": 1})
+            self.rig.root.admin.command("lockInfo")
+        self.assertEqual(self.shadow(*logs, code=0)["admin lockInfo"]["refusals"], 1)
+
     def test_reports_refusals_while_the_cutover_runs(self) -> None:
         fill(self.theirs)
         self.follow(leave_out=["shop.ignored"])

@@ -30,6 +30,7 @@ absl::Status CommandChecker::Check(const ShadowCommand& command) {
   }
   CheckReport& report = shapes_[command.shape];
   ++report.calls;
+  report.is_of_admin = command.shape.starts_with("admin ");
   if (command.has_failed && report.sent == 0) report.not_judged = "it has failed in MongoDB";
   if (command.has_failed || report.sent >= samples_) return absl::OkStatus();
   ++report.sent;

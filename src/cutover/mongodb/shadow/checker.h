@@ -19,6 +19,7 @@ struct CheckReport {
   std::string refused;         // the first cause
   int64_t code = 0;            // of that cause
   std::string not_judged;      // why; empty if a call was judged
+  bool is_of_admin = false;    // so it may come from any client of the server, such as a monitoring agent
 };
 
 // Not thread-safe.
