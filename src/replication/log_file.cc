@@ -173,8 +173,11 @@ absl::StatusOr<LogSegment> LogFile::Begin(uint64_t id, uint64_t bytes, SegmentHe
   if (header.configuration.size() > kMaxConfigurationBytes) {
     return Internal("a configuration of ", header.configuration.size(), " bytes does not fit into a segment header");
   }
-  const uint64_t needed = std::max(WholeSectors(options_.segment_bytes),
-                                   WholeSectors(bytes) + EncodeSegmentHeader(header).size() + kSectorBytes);
+  // A new replica waits until its first segment is filled with zeros. The later ones are made in the background.
+  constexpr uint64_t kFirstSegmentBytes = 512 << 10;
+  const uint64_t usual = id == 1 ? std::min(options_.segment_bytes, kFirstSegmentBytes) : options_.segment_bytes;
+  const uint64_t needed =
+      std::max(WholeSectors(usual), WholeSectors(bytes) + EncodeSegmentHeader(header).size() + kSectorBytes);
   TERRANE_ASSIGN_OR_RETURN(header.segment_bytes, allocator_->Take(id, needed));
   header.segment = id;
   header.incarnation = options_.incarnation;
