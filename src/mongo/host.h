@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/clock.h"
 
 namespace terrane::mongo {
 
@@ -23,6 +24,9 @@ class Host {
   virtual bool IsInitiated() const = 0;
   // Forms the replica set; without members, of this process alone. Blocks. Errors have MongoDB's codes.
   virtual absl::Status Initiate(const std::vector<SetMember>& members) = 0;
+  // Call it when writes are locked. Returns when the files of the program can be copied, which lasts until the last lock is
+  // lifted. Blocks. kDeadlineExceeded: a move or an index build still runs at `limit`.
+  virtual absl::Status LetFilesRest(MonotonicTime limit) = 0;
 };
 
 }  // namespace terrane::mongo

@@ -190,8 +190,9 @@ absl::Status HasOwnCluster(const NodeOptions& options) {
 absl::Status CheckFounder(const NodeOptions& options, const NodeFile& file) {
   if (options.join.empty()) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const std::string promised, PromisedCluster(options.directory));
-  const bool has_grown = KnownEndpoints({}, options.directory / "metadata-nodes").All().size() > 1;
-  return has_grown || (options.has_peer_list() && promised == file.cluster) ? absl::OkStatus() : HasOwnCluster(options);
+  return HasHadOtherNodes(options.directory) || (options.has_peer_list() && promised == file.cluster)
+             ? absl::OkStatus()
+             : HasOwnCluster(options);
 }
 
 absl::StatusOr<NodeFile> Continue(const NodeOptions& options, const std::string& address, NodeFile file) {
@@ -209,6 +210,10 @@ absl::StatusOr<NodeFile> Continue(const NodeOptions& options, const std::string&
 }
 
 }  // namespace
+
+bool HasHadOtherNodes(const std::filesystem::path& directory) {
+  return KnownEndpoints({}, directory / "metadata-nodes").All().size() > 1;
+}
 
 absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names) {
   for (const std::string& name : names) {

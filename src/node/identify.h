@@ -22,6 +22,9 @@ absl::StatusOr<NodeFile> AskCluster(const std::string& contact, const NodeOption
 // has to stop.
 absl::StatusOr<NodeFile> Identify(const NodeOptions& options, const std::string& address);
 
+// Whether the node in this directory has heard of another member of the metadata service.
+bool HasHadOtherNodes(const std::filesystem::path& directory);
+
 // Removes files and folders of a node, with their contents.
 absl::Status RemoveFrom(const std::filesystem::path& directory, const std::vector<std::string>& names);
 

@@ -120,6 +120,13 @@ class NodeImpl final : public Node {
     return stored_->Change([](NodeFile* file) { file->claim = NodeFile::Claim::kUnused; });
   }
 
+  absl::Status WhileFilesRest(const std::function<void()>& wait) override {
+    const std::shared_lock lock(roles_mutex_);
+    if (shard_) return shard_->WhileFilesRest(wait);
+    wait();
+    return absl::OkStatus();
+  }
+
   void HandOn() override {
     agent_->AnnounceStop();
     listener_->SetServing(false);
@@ -316,7 +323,7 @@ class NodeImpl final : public Node {
   void YieldTo(const replication::ForeignCall& call) {
     LogWarn("node", "another cluster has a member at the address of this node",
             {{"cluster", call.cluster}, {"node", call.to}, {"caller", call.address}});
-    if (!file_.IsFounder() || !metadata_ || !metadata_->IsAlone()) return;
+    if (options_.on_one_machine || !file_.IsFounder() || !metadata_ || !metadata_->IsAlone()) return;
     const bool used = metadata_->StopAndAskIfUsed();
     const absl::Status saved = stored_->Change([used](NodeFile* file) {
       file->member = true;

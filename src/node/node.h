@@ -33,8 +33,9 @@ struct NodeOptions {
   bool insecure = false;
   // Starts the process again: for the recovery of a group, and when the node finds that its first start was mistaken.
   std::function<void()> start_again;
-  // The cluster never leaves this machine. So an empty node does not wait for the call of a cluster that has lost it, and
-  // shards do not wait for others to confirm that the disk is no old copy.
+  // The cluster never leaves this machine. So an empty node neither waits for nor follows the call of a cluster
+  // that has lost it; the program brings it back. And shards do not wait for others to confirm that the disk is no old
+  // copy.
   bool on_one_machine = false;
   absl::Status may_found;  // an error is the answer to `terrane init`
   // Gets a text for people, once, when the node has to wait for a cluster.
@@ -68,6 +69,8 @@ class Node {
   // Lets the next start begin with an empty directory, so that it can join another cluster. kFailedPrecondition: clients have
   // used this one. Start the process again in either case.
   virtual absl::Status AbandonCluster() = 0;
+  // As shard::ShardServer::WhileFilesRest.
+  virtual absl::Status WhileFilesRest(const std::function<void()>& wait) = 0;
   // Before a planned stop: hands its leaderships on, and continues to serve. Blocks.
   virtual void HandOn() = 0;
   // Hands leadership on, refuses new requests and stops the roles. Blocks. May be called twice.

@@ -1,5 +1,6 @@
 #include "node/node_agent.h"
 
+#include "common/files_at_rest.h"
 #include "common/logging.h"
 #include "common/process.h"
 #include "common/status.h"
@@ -90,6 +91,7 @@ bool NodeAgent::Beat() {
 }
 
 absl::Status NodeAgent::Follow(const v1::NodeHeartbeatResponse& answer) {
+  if (FilesAreAtRest()) return absl::OkStatus();  // a later answer says the same
   NodeFile next;
   TERRANE_RETURN_IF_ERROR(stored_.Change([&](NodeFile* file) { next = *file = FollowGroups(*file, answer); }));
   running_.registered = true;

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/files_at_rest.h"
 #include "common/status.h"
 
 namespace terrane::replication {
@@ -52,6 +53,7 @@ void LogWriter::Cut(CutWish wish, std::function<void(absl::StatusOr<LogPoint>)> 
 }
 
 void LogWriter::Probe() {
+  if (FilesAreAtRest()) return;
   {
     std::lock_guard lock(mutex_);
     probe_ = true;

@@ -525,6 +525,7 @@ absl::Status Database::TrimOplog(uint64_t position) {
 }
 
 absl::Status Database::Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const {
+  const std::shared_lock lock(files_mutex_);
   for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->BeginIngest();
   absl::Status status = Attempt([&] { return db_->IngestExternalFiles(arguments); }, "ingesting a segment");
   for (Gaps* gaps : {&document_gaps_, &index_gaps_}) gaps->EndIngest();
@@ -532,12 +533,26 @@ absl::Status Database::Ingest(const std::vector<rocksdb::IngestExternalFileArg>&
 }
 
 absl::Status Database::DropFiles(Family family, std::string_view begin, std::string_view end) const {
+  const std::shared_lock lock(files_mutex_);
   rocksdb::Slice begin_slice = ToSlice(begin);
   rocksdb::Slice end_slice = ToSlice(end);
   rocksdb::RangePtr range(&begin_slice, &end_slice);
   return Attempt(
       [&] { return rocksdb::DeleteFilesInRanges(db_.get(), handle(family), &range, 1, /*include_end=*/false); },
       StrCat("dropping files of ", FamilyName(family)));
+}
+
+absl::Status Database::WhileFilesRest(const std::function<void()>& wait) const {
+  const std::lock_guard lock(files_mutex_);
+  TERRANE_RETURN_IF_ERROR(FromRocks(db_->PauseBackgroundWork(), "pausing compactions"));
+  // The end of a cursor would otherwise delete the files that only it has used.
+  absl::Status status = FromRocks(db_->DisableFileDeletions(), "keeping old files");
+  if (status.ok()) {
+    wait();
+    status = FromRocks(db_->EnableFileDeletions(), "releasing old files");
+  }
+  status.Update(FromRocks(db_->ContinueBackgroundWork(), "continuing compactions"));
+  return status;
 }
 
 void Require(bool promise, std::string_view what) {

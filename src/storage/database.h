@@ -12,6 +12,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <shared_mutex>
 #include <span>
 #include <string>
 #include <string_view>
@@ -152,6 +153,9 @@ class Database {
   // Drops the files that contain only keys in [begin, end).
   absl::Status DropFiles(Family family, std::string_view begin, std::string_view end) const;
 
+  // See Store::WhileFilesRest.
+  absl::Status WhileFilesRest(const std::function<void()>& wait) const;
+
   // The first oplog position that is kept. 0 or 1: nothing was ever removed.
   std::atomic<uint64_t> oplog_first{0};
   // The first one that is not deleted. It is less than oplog_first if a kept entry has its base there.
@@ -196,6 +200,7 @@ class Database {
   std::atomic<bool> remove_{false};
   std::unique_ptr<WalChain> wal_chain_;  // must outlive db_, which uses it
   mutable std::mutex write_mutex_;
+  mutable std::shared_mutex files_mutex_;  // shared by what changes files without RocksDB's background work
   OplogBases oplog_bases_;
   uint64_t oplog_deleted_ = 0;  // files with only smaller positions are deleted; for TrimOplog
 };

@@ -177,6 +177,8 @@ class StoreImpl : public Store {
     return Replace(next, /*create=*/true);
   }
 
+  absl::Status WhileFilesRest(const std::function<void()>& wait) override { return Present()->WhileFilesRest(wait); }
+
   void TolerateDamage() override { Present()->fatal().Tolerate(); }
 
   absl::Status Replace(const std::filesystem::path& next, bool create) {

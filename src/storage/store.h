@@ -180,6 +180,12 @@ class Store {
   virtual absl::Status InstallCheckpoint(const std::filesystem::path& directory) = 0;
   // The same with an empty state. The old files are deleted when their last reader has gone.
   virtual absl::Status Clear() { return absl::UnimplementedError("this store has no files"); }
+  // Runs `wait` while the database changes no file, so that they can be copied one by one. First waits for running
+  // compactions. Reads and batches continue; all that needs a file waits. Thread-safe.
+  virtual absl::Status WhileFilesRest(const std::function<void()>& wait) {
+    wait();
+    return absl::OkStatus();
+  }
   // Allows writes again after `on_damage` has returned true, as if it had returned false.
   virtual void TolerateDamage() {}
 

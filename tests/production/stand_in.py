@@ -1,5 +1,6 @@
 """terrane-mongod, started and stopped as tools do with mongod."""
 import contextlib
+import datetime
 import json
 import os
 import signal
@@ -98,6 +99,7 @@ def runs_from_a_configuration_file(site: Site) -> None:
     assert not {"msg", "setName"} & client.admin.command("hello").keys()
     assert code_of(client.admin, "replSetInitiate") == 76 and code_of(client.shop, "shutdown") == 13
     assert client.admin.command("getParameter", cursorTimeoutMillis=1)["cursorTimeoutMillis"] == 70000
+    assert [client.admin.command("setParameter", syncdelay=seconds)["was"] for seconds in (0.5, 30)] == [60, 0.5]
     options = client.admin.command("getCmdLineOpts")
     assert options["argv"] == [*server.command, "-f", "mongod.conf"] and options["parsed"]["net"]["port"] == server.port
     assert site.run("count", "shop.orders", "--dir", "db").strip() == "1"
@@ -209,6 +211,34 @@ def forms_a_replica_set(site: Site) -> None:
     assert returned.shop.orders.count_documents({}) == 2 and code_of(returned.admin, "replSetInitiate") == 23
 
 
+def refills_an_emptied_member(site: Site) -> None:
+    members = [Mongod(site, name).start("--replSet", "rs") for name in "abc"]
+    listed = [{"_id": number, "host": member.host} for number, member in enumerate(members)]
+    members[0].client().admin.command("replSetInitiate", {"_id": "rs", "members": listed})
+    orders = members[0].client(replicaSet="rs").shop.orders
+
+    def has_three_copies() -> bool:
+        status = site.attempt("status", "--dir", "c", "--json")
+        return status.returncode == 0 and len(json.loads(status.stdout)["shards"][0]["replicas"]) == 3
+
+    for number, member in enumerate(members[:2]):
+        wait_until(has_three_copies, "the set is healthy")
+        member.stop()
+        orders.insert_one({})
+        # The address of a member follows its directory. The first one keeps that, and the second gets another.
+        subprocess.run(["find", member.directory, "-mindepth", "1", "-delete"], check=True)
+        if number == 1:
+            member.directory.rename(site.work / "former")
+            member.directory.mkdir()
+        member.start("--replSet", "rs")
+        wait_until(lambda: len(orders.database.command("hello")["hosts"]) == 3 and has_three_copies(), "the member has returned")
+    members[2].stop()
+    assert orders.count_documents({}) == 2
+    members[0].stop()
+    members[0].start("--replSet", "rs")
+    assert orders.delete_many({}).deleted_count == 2
+
+
 def keeps_chunks_moving(site: Site) -> None:
     server = Mongod(site).start(TERRANE_MOVING_CHUNKS="1")
     users = server.client().app.users
@@ -231,3 +261,36 @@ def keeps_chunks_moving(site: Site) -> None:
     assert copy.start().client().app.users.delete_many({"visits": len(layouts)}).deleted_count == 100
     assert original.count_documents({}) == 100
     copy.stop()
+
+
+def can_be_copied_under_the_lock(site: Site) -> None:
+    server = Mongod(site).start("--movingChunks", "--setParameter", "ttlMonitorSleepSecs=1")
+    client = server.client()
+    client.shop.visits.create_index("at", expireAfterSeconds=0)
+    client.shop.orders.insert_many({"_id": number, "text": os.urandom(1000)} for number in range(5000))
+    wait_until(lambda: "COMMITTED" in site.run("migration", "list", "--dir", "db", "--json").upper(), "chunks move")
+    due = datetime.datetime.utcnow() + datetime.timedelta(seconds=2)
+    client.shop.visits.insert_one({"at": due})
+    assert [client.admin.command("fsync", lock=True)["lockCount"] for _ in range(2)] == [1, 2]
+    client.admin.command("fsyncUnlock")
+
+    def files() -> dict[Path, int]:
+        return {file: file.stat().st_ctime_ns for file in server.directory.glob("**/*")}
+
+    before, visits = files(), client.shop.visits.count_documents({})
+    copy = Mongod(site, "copy")
+    subprocess.run(["cp", "-aT", server.directory, copy.directory], check=True)
+    # An idle replica tries its disk every ten seconds.
+    wait_until(lambda: datetime.datetime.utcnow() > due + datetime.timedelta(seconds=10), "the visit is long overdue")
+    assert before and files() == before, files().items() ^ before.items()
+    assert client.shop.visits.count_documents({}) == visits
+    client.admin.command("fsyncUnlock")
+    wait_until(lambda: client.shop.visits.count_documents({}) == 0, "expiry continues")
+    client.admin.command("fsync", lock=True)
+    server.stop()
+
+    # Neither of them is locked after its start.
+    for one in copy, server:
+        orders = one.start().client().shop.orders
+        assert orders.delete_many({}).deleted_count == 5000
+        site.run("check", "--dir", str(one.directory))

@@ -1,5 +1,6 @@
 """MongoDB's commands for inspection and upkeep. Each is checked by its effect, or is refused by name."""
 import concurrent.futures
+import datetime
 import hashlib
 import threading
 from pathlib import Path
@@ -7,7 +8,6 @@ from typing import Any
 
 import bson
 from bson import MaxKey, MinKey
-from pymongo.errors import OperationFailure
 from rights import expect_code
 from site_of_test import Cluster, Site, wait_until
 
@@ -100,12 +100,8 @@ def caps_without_losing_writes(site: Site) -> None:
     with concurrent.futures.ThreadPoolExecutor() as pool:
         conversion = pool.submit(shop.command, "convertToCapped", "log", size=1 << 30)
         while not conversion.done():
-            line = {"_id": len(lines), "text": "new"}
-            try:
-                beside.log.insert_one(line)
-                lines.append(line)
-            except OperationFailure as error:
-                assert error.code == 371, error
+            lines.append({"_id": len(lines), "text": "new"})
+            beside.log.insert_one(lines[-1])
         conversion.result()
     assert list(shop.log.find()) == lines and shop.log.options()["capped"]
     expect_code(121, lambda: shop.log.insert_one({}))
@@ -150,6 +146,19 @@ def lock_holds_writes_at_all_proxies(site: Site) -> None:
     cluster.run("settings", "reset", "writes.locks")
     assert [writer.result()] == orders.distinct("n") == [frozen + 1]
     expect_code(20, lambda: second.admin.command("fsyncUnlock"))
+
+
+def nothing_expires_under_the_lock(site: Site) -> None:
+    client = small_cluster(site).mongo()
+    client.shop.visits.create_index("at", expireAfterSeconds=0)
+    due = datetime.datetime.utcnow() + datetime.timedelta(seconds=4)
+    client.shop.visits.insert_one({"at": due})
+    client.admin.command("fsync", lock=True)
+    # Shards look for expired documents every five seconds.
+    wait_until(lambda: datetime.datetime.utcnow() > due + datetime.timedelta(seconds=7), "the document is overdue")
+    assert client.shop.visits.count_documents({}) == 1
+    client.admin.command("fsyncUnlock")
+    wait_until(lambda: client.shop.visits.count_documents({}) == 0, "it expires")
 
 
 def default_concerns_reach_all_proxies(site: Site) -> None:

@@ -8,6 +8,7 @@
 #include "balancer/turns.h"
 #include "common/logging.h"
 #include "common/random.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/placement/fold_steps.h"
@@ -107,6 +108,8 @@ bool BalancerLoop::Round() {
     warnings_ = std::move(warnings);
   };
   if (!node_.CheckLeader().ok()) return false;
+  // An operator may be copying the disks, which must fit together.
+  if (node_.Read([](const State& state) { return !state.Setting(kWriteLocksSetting).empty(); })) return false;
   const bool replaces = ReplaceLostChunks(node_);
   const SettingValues settings = node_.Read([](const State& state) { return state.settings(); });
   const bool works = PolicyOf(node_).Works(node_.clock()->Wall());

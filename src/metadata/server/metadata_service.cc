@@ -8,6 +8,7 @@
 #include "common/executor.h"
 #include "common/logging.h"
 #include "common/random.h"
+#include "common/request_settings.h"
 #include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/replica_set_election.h"
@@ -375,6 +376,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       node_.Read([&](const State& state) {
         response->set_dead_below(state.dead_below());
         response->set_feature_level(state.feature_level());
+        response->set_writes_are_locked(!state.Setting(kWriteLocksSetting).empty());
       });
       for (replication::MemberStatus& member : node_.Members()) response->add_metadata(std::move(member.address));
       return absl::OkStatus();

@@ -69,6 +69,7 @@ void Topology::Stop() {
 
 void Topology::Changed(std::unique_lock<std::mutex> lock) {
   ++state_.counter;
+  changed_.notify_all();
   const std::map<int32_t, frames::Done> waiting = std::exchange(waiting_, {});
   lock.unlock();
   for (const auto& [connection, done] : waiting) done(absl::OkStatus());
@@ -85,6 +86,11 @@ void Topology::Await(int32_t connection, int64_t counter, frames::Done done) {
     return;
   }
   done(absl::OkStatus());
+}
+
+bool Topology::BlockUntil(std::chrono::milliseconds limit, const std::function<bool(const State&)>& condition) {
+  std::unique_lock lock(mutex_);
+  return changed_.wait_for(lock, limit, [&] { return condition(state_); });
 }
 
 void Topology::Wake(int32_t connection) {

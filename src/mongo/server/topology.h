@@ -48,6 +48,8 @@ class Topology {
   // Calls `done` when the counter is another one, or at Wake. A connection waits for one thing at a time.
   void Await(int32_t connection, int64_t counter, frames::Done done);
   void Wake(int32_t connection);
+  // Returns whether the condition holds within this time. It is asked at each change, under a lock.
+  bool BlockUntil(std::chrono::milliseconds limit, const std::function<bool(const State&)>& condition);
 
  private:
   void SendHeartbeats(proxy::AdminCalls* admin, const std::string& address);
@@ -57,6 +59,7 @@ class Topology {
   std::string set_name_;
   std::mutex mutex_;
   std::condition_variable leaves_;
+  std::condition_variable changed_;
   State state_;
   MonotonicTime declines_until_{};
   std::string advertised_;

@@ -10,6 +10,7 @@
 #include "mongo/admin.h"
 #include "mongo/catalog/collection_kinds.h"
 #include "mongo/commands.h"
+#include "mongo/host.h"
 #include "mongo/monitoring/activity.h"
 
 namespace terrane::mongo {
@@ -79,13 +80,20 @@ Task LockWrites(Command& command, MonotonicTime limit) {
   };
   absl::Status status = co_await ChangeWriteLocks(command, add, &count);
   if (status.ok()) status = co_await AwaitRunningWrites(command, limit);
+  Host* const host = command.shared.host;
+  const std::function<absl::Status()> rest = [&] {
+    const absl::Status rests = host->LetFilesRest(limit);
+    return absl::IsDeadlineExceeded(rests) ? WithCode(rests, Code::kExceededTimeLimit) : rests;
+  };
+  if (status.ok() && host != nullptr) status = co_await command.OnWorker(rest);
   if (!status.ok()) {
     const absl::Status lifted = co_await ChangeWriteLocks(command, take_back, &count);
     co_return lifted.ok() ? status : Annotate(status, "writes may stay locked until db.fsyncUnlock()");
   }
-  command.reply.Append("info",
-                       "now locked against writes, use db.fsyncUnlock() to unlock. Files still change, so do not copy "
-                       "them; use mongodump or `terrane backup`");
+  constexpr char kOfCluster[] =
+      ". Shards still compact their files, so do not copy them; use mongodump or `terrane backup`";
+  command.reply.Append(
+      "info", StrCat("now locked against writes, use db.fsyncUnlock() to unlock", host != nullptr ? "" : kOfCluster));
   command.reply.Append("lockCount", count);
   co_return status;
 }

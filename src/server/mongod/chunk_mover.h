@@ -2,6 +2,7 @@
 #pragma once
 
 #include <condition_variable>
+#include <functional>
 #include <map>
 #include <mutex>
 #include <thread>
@@ -18,6 +19,9 @@ class ChunkMover {
   explicit ChunkMover(proxy::AdminCalls* admin) : admin_(*admin), thread_([this] { Run(); }) {}
   ~ChunkMover();
 
+  // Runs `wait` while no move or split begins.
+  void WhilePaused(const std::function<void()>& wait);
+
  private:
   void Run();
   absl::Status Step();
@@ -29,6 +33,7 @@ class ChunkMover {
   proxy::AdminCalls& admin_;
   Random random_{Random::SystemSeed()};
   std::map<uint32_t, uint64_t> digests_;  // by the ids of the collections
+  std::mutex step_mutex_;
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stops_ = false;

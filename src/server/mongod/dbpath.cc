@@ -59,14 +59,15 @@ absl::StatusOr<Membership> Membership::Load(const std::filesystem::path& dbpath)
   if (!bson.ok()) return DataLoss(file.native(), ": ", MessageOf(bson.status()));
   mongo::Arguments fields(file.native(), *bson);
   Membership membership{std::string(fields.Text("set")), std::string(fields.Text("host")),
-                        std::string(fields.Text("founder"))};
+                        std::string(fields.Text("founder")), std::string(fields.Text("members")),
+                        std::string(fields.Text("replaces"))};
   TERRANE_RETURN_IF_ERROR(fields.Finish());
   return membership;
 }
 
 absl::Status Membership::Save(const std::filesystem::path& dbpath) const {
-  const std::string bson =
-      document::Builder().Append("set", set).Append("host", host).Append("founder", founder).Finish();
+  document::Builder fields = document::Builder().Append("set", set).Append("host", host).Append("founder", founder);
+  const std::string bson = fields.Append("members", members).Append("replaces", replaces).Finish();
   return WriteFileDurably(dbpath / kMembershipFile, document::ToRelaxedJson(bson) + "\n");
 }
 

@@ -10,9 +10,11 @@ namespace terrane::server::mongod {
 
 // That file. It marks the directory, and keeps the result of replSetInitiate.
 struct Membership {
-  std::string set;      // empty: not initiated
-  std::string host;     // by which drivers know this member; empty: where it listens
-  std::string founder;  // address of the node whose cluster it has joined; empty: it has its own
+  std::string set;         // empty: not initiated
+  std::string host;        // by which drivers know this member; empty: where it listens
+  std::string founder;     // address of the node whose cluster it has joined; empty: it has its own
+  std::string members{};   // the hosts of all members, with commas between them
+  std::string replaces{};  // number of the node that this member was before its directory was emptied
 
   // Without a file, it is empty.
   static absl::StatusOr<Membership> Load(const std::filesystem::path& dbpath);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <set>
 
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/endpoint.h"
 #include "common/logging.h"
@@ -42,8 +43,12 @@ ReplicaSet::ReplicaSet(const Settings* settings, Membership membership, node::No
 void ReplicaSet::Start() {
   AwaitMembers({}, std::chrono::seconds(1)).IgnoreError();  // the other members may start later
   thread_ = std::thread([this] {
-    while (!stops_) {
+    for (MonotonicTime invites_at{0}; !stops_;) {
       LogIfPrimary();
+      if (const MonotonicTime now = Clock::System()->Now(); was_primary_ && now >= invites_at) {
+        InviteAbsentMembers();
+        invites_at = now + std::chrono::seconds(1);
+      }
       socket_.Serve(std::chrono::milliseconds(100), [this](const std::string& text) { return AnswerInvitation(text); });
       if (starts_again_) StartAgain();
     }
@@ -52,6 +57,7 @@ void ReplicaSet::Start() {
 
 void ReplicaSet::Stop() {
   stops_ = true;
+  gateway_.topology.NoteChange();
   if (thread_.joinable()) thread_.join();
 }
 
@@ -63,13 +69,15 @@ absl::Status ReplicaSet::Initiate(const std::vector<mongo::SetMember>& members) 
     gateway_.topology.Advertise(own);
     TERRANE_RETURN_IF_ERROR(AwaitMembers({mongo::SetMember{own}}, std::chrono::seconds(60)));
   }
+  const std::string hosts =
+      absl::StrJoin(members, ",", [](std::string* out, const mongo::SetMember& member) { *out += member.host; });
   for (const mongo::SetMember& member : members) {
     if (member.host == own) continue;
-    TERRANE_RETURN_IF_ERROR(Invite(member.host, kJoinNow));
+    TERRANE_RETURN_IF_ERROR(Invite(member.host, kJoinNow, hosts));
     TERRANE_RETURN_IF_ERROR(AwaitMembers({member}, std::chrono::seconds(60)));
   }
   // Last, so that the command can be repeated after a failure.
-  membership_ = {.set = settings_.gateway.replica_set, .host = own};
+  membership_ = {.set = settings_.gateway.replica_set, .host = own, .members = hosts};
   TERRANE_RETURN_IF_ERROR(membership_.Save(settings_.node.directory));
   initiated_ = true;
   gateway_.topology.NoteChange();
@@ -103,16 +111,38 @@ absl::StatusOr<std::string> ReplicaSet::FindOwnHost(const std::vector<mongo::Set
   return own->host;
 }
 
-absl::Status ReplicaSet::Invite(const std::string& host, std::string_view step) const {
-  const absl::Status answer =
-      TellNeighbour(PortOf(host), StrCat(step, "\n", Terms(), "\n", host, "\n", node_.address()));
+absl::Status ReplicaSet::Invite(const std::string& host, std::string_view step, std::string_view members,
+                                std::string_view replaces) const {
+  const absl::Status answer = TellNeighbour(
+      PortOf(host), StrCat(step, "\n", Terms(), "\n", host, "\n", node_.address(), "\n", members, "\n", replaces));
   return mongo::WithCode(Annotate(answer, "member " + host), mongo::Code::kNodeNotFound);
+}
+
+void ReplicaSet::InviteAbsentMembers() {
+  const std::unique_lock lock(mutex_, std::try_to_lock);
+  if (!lock) return;
+  const v1::ReplicaSetView view = gateway_.topology.Get().set;
+  std::vector<std::string> absent = absl::StrSplit(membership_.members, ',', absl::SkipEmpty());
+  std::erase_if(absent, [&view](const std::string& host) { return std::ranges::count(view.hosts(), host) > 0; });
+  // With several, it is not known which node a host has been.
+  if (absent.size() != 1 || !Invite(absent[0], kOnlyAsk).ok()) return;
+  v1::StatusResponse cluster;
+  const frames::Call call(Clock::System()->Now() + std::chrono::seconds(2));
+  if (!gateway_.proxy.admin->Run(call, "", v1::StatusRequest(), &cluster).ok()) return;
+  const auto silent = std::ranges::find(cluster.nodes(), false, &v1::NodeInfo::answers);
+  if (std::ranges::count(cluster.nodes(), false, &v1::NodeInfo::answers) != 1) return;
+  const absl::Status invited = Invite(absent[0], kJoinNow, membership_.members, StrCat(silent->number()));
+  LogInfo("repl", "invites a member that has lost its data", {{"host", absent[0]}, {"status", invited}});
 }
 
 absl::Status ReplicaSet::AnswerInvitation(const std::string& text) {
   const std::vector<std::string> lines = absl::StrSplit(text, '\n');
-  if (lines.size() != 4 || lines[1] != Terms()) return FailedPrecondition("it runs with other options: ", Terms());
-  const Membership asked{.set = settings_.gateway.replica_set, .host = lines[2], .founder = lines[3]};
+  if (lines.size() != 6 || lines[1] != Terms()) return FailedPrecondition("it runs with other options: ", Terms());
+  const Membership asked{.set = settings_.gateway.replica_set,
+                         .host = lines[2],
+                         .founder = lines[3],
+                         .members = lines[4],
+                         .replaces = lines[5]};
   const std::unique_lock lock(mutex_, std::try_to_lock);
   if (!lock) return FailedPrecondition("it has got replSetInitiate too");
   if (membership_.founder == asked.founder && membership_.host == asked.host) return absl::OkStatus();
@@ -129,14 +159,13 @@ absl::Status ReplicaSet::AnswerInvitation(const std::string& text) {
 }
 
 absl::Status ReplicaSet::AwaitMembers(const std::vector<mongo::SetMember>& members, std::chrono::seconds limit) const {
-  const MonotonicTime until = Clock::System()->Now() + limit;
-  for (; !stops_ && Clock::System()->Now() < until; std::this_thread::sleep_for(std::chrono::milliseconds(2))) {
-    const v1::ReplicaSetView view = gateway_.topology.Get().set;
-    const auto is_seen = [&view](const mongo::SetMember& member) {
-      return std::count(view.hosts().begin(), view.hosts().end(), member.host) > 0;
+  const auto has_ended = [&](const mongo::Topology::State& state) {
+    const auto is_seen = [&state](const mongo::SetMember& member) {
+      return std::count(state.set.hosts().begin(), state.set.hosts().end(), member.host) > 0;
     };
-    if (!view.primary().empty() && std::ranges::all_of(members, is_seen)) return absl::OkStatus();
-  }
+    return stops_ || (!state.set.primary().empty() && std::ranges::all_of(members, is_seen));
+  };
+  if (gateway_.topology.BlockUntil(limit, has_ended) && !stops_) return absl::OkStatus();
   return mongo::Error(mongo::Code::kNodeNotFound, "a member has not joined the set; see its log");
 }
 

@@ -1,5 +1,6 @@
 // replSetInitiate. Each terrane-mongod begins as a cluster of its own. The one that gets the command invites the other
-// members, which give up their unused clusters and start again as nodes of its cluster.
+// members, which give up their unused clusters and start again as nodes of its cluster. The primary also invites a
+// member whose directory was emptied.
 #pragma once
 
 #include <atomic>
@@ -33,7 +34,10 @@ class ReplicaSet {
  private:
   // Returns the host of this process, once all other members have agreed to join.
   absl::StatusOr<std::string> FindOwnHost(const std::vector<mongo::SetMember>& members) const;
-  absl::Status Invite(const std::string& host, std::string_view step) const;
+  // The last two are as in Membership.
+  absl::Status Invite(const std::string& host, std::string_view step, std::string_view members = "",
+                      std::string_view replaces = "") const;
+  void InviteAbsentMembers();
   absl::Status AnswerInvitation(const std::string& text);
   // Until there is a primary, and drivers see these members.
   absl::Status AwaitMembers(const std::vector<mongo::SetMember>& members, std::chrono::seconds limit) const;

@@ -3,7 +3,6 @@
 #include <sys/utsname.h>
 
 #include <algorithm>
-#include <future>
 
 #include "absl/strings/str_join.h"
 #include "common/logging.h"
@@ -14,6 +13,7 @@
 #include "rpc/address_map.h"
 #include "server/advertise.h"
 #include "server/mongod/json_log.h"
+#include "server/mongod/newest_routes.h"
 #include "server/start_again.h"
 
 namespace terrane::server::mongod {
@@ -69,10 +69,15 @@ absl::Status StandIn::Start() {
   if (!membership.set.empty() && !set.empty() && set != membership.set)
     return FailedPrecondition("--replSet is ", set, ", but ", dbpath.native(), " belongs to the set ", membership.set);
   TERRANE_RETURN_IF_ERROR(membership.Save(dbpath));
+  const bool has_run = node::NodeFile::Load(dbpath).ok();
   TERRANE_RETURN_IF_ERROR(StartNode(membership));
   TERRANE_RETURN_IF_ERROR(RestrictLogins());
-  TERRANE_RETURN_IF_ERROR(StartGateway(membership));
   if (settings_.moving_chunks && second_shard_) mover_.emplace(node_->proxy()->entrance().admin);
+  PrepareForFsyncLock();
+  const bool is_alone = membership.members.find(',') == std::string::npos && membership.founder.empty() &&
+                        !node::HasHadOtherNodes(dbpath);
+  if (has_run && is_alone) TERRANE_RETURN_IF_ERROR(resting_->LiftLocksOfEarlierRun());
+  TERRANE_RETURN_IF_ERROR(StartGateway(membership));
   return WriteFileAtomically(dbpath / "mongo-endpoint", gateway_->address() + "\n");
 }
 
@@ -91,7 +96,8 @@ absl::Status StandIn::StartNode(const Membership& membership) {
   const bool has_joined = !membership.founder.empty();
   if (has_joined) {
     options.join = {membership.founder};
-    options.shard = "s1";
+    options.replaces = membership.replaces;
+    if (options.replaces.empty()) options.shard = "s1";
     options.metadata.first_admin.reset();
     TERRANE_RETURN_IF_ERROR(node::RemoveFrom(options.directory, {kSecondShardFolder}));  // of its unused cluster
   }
@@ -125,13 +131,23 @@ absl::Status StandIn::RestrictLogins() {
     TERRANE_RETURN_IF_ERROR(
         Annotate(proxy.admin->Run(frames::Call(std::nullopt), "", request, &response), "authenticationMechanisms"));
   }
-  const auto refreshed = std::make_shared<std::promise<absl::Status>>();
-  std::future<absl::Status> routes = refreshed->get_future();
-  proxy.refresher->Refresh(Clock::System()->Now() + std::chrono::seconds(30),
-                           [refreshed](const absl::Status& status) { refreshed->set_value(status); });
-  TERRANE_RETURN_IF_ERROR(Annotate(routes.get(), "cannot read the users"));
+  TERRANE_RETURN_IF_ERROR(AwaitNewestRoutes(proxy));
   if (!needs_user || proxy.guard->users().HasUsers()) return absl::OkStatus();
   return InvalidArgument("enableLocalhostAuthBypass is off and there are no users, so no one could log in");
+}
+
+void StandIn::PrepareForFsyncLock() {
+  const auto mover = [this](const std::function<void()>& wait) {
+    mover_ ? mover_->WhilePaused(wait) : wait();
+    return absl::OkStatus();
+  };
+  const auto stores = [this](const std::function<void()>& wait) {
+    if (!second_shard_) return node_->WhileFilesRest(wait);
+    absl::Status second;
+    const absl::Status first = node_->WhileFilesRest([&] { second = second_shard_->WhileFilesRest(wait); });
+    return first.ok() ? second : first;
+  };
+  resting_.emplace(node_->proxy()->entrance(), mover, stores);
 }
 
 absl::Status StandIn::StartGateway(const Membership& membership) {
@@ -164,13 +180,15 @@ void StandIn::Announce() const {
 }
 
 void StandIn::Stop() {
-  mover_.reset();
+  if (resting_) resting_->Stop();
   if (set_) set_->Stop();
   if (gateway_) {
     gateway_->Stop();
     std::error_code ignored;
     std::filesystem::remove(settings_.node.directory / "mongo-endpoint", ignored);
   }
+  resting_.reset();
+  mover_.reset();
   set_.reset();
   gateway_.reset();
   second_shard_.reset();

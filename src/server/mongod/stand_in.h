@@ -8,6 +8,7 @@
 #include "mongo/host.h"
 #include "server/mongod/chunk_mover.h"
 #include "server/mongod/replica_set.h"
+#include "server/mongod/resting_files.h"
 #include "server/mongod/settings.h"
 
 namespace terrane::server::mongod {
@@ -32,11 +33,13 @@ class StandIn final : public mongo::Host {
   std::string ParsedOptions() const override { return settings_.parsed; }
   bool IsInitiated() const override { return set_ && set_->IsInitiated(); }
   absl::Status Initiate(const std::vector<mongo::SetMember>& members) override { return set_->Initiate(members); }
+  absl::Status LetFilesRest(MonotonicTime limit) override { return resting_->Begin(limit); }
 
  private:
   absl::Status StartNode(const Membership& membership);
   absl::Status StartSecondShard(const std::string& node_address);
   absl::Status RestrictLogins();
+  void PrepareForFsyncLock();
   absl::Status StartGateway(const Membership& membership);
 
   Settings settings_;
@@ -46,6 +49,7 @@ class StandIn final : public mongo::Host {
   std::unique_ptr<mongo::Gateway> gateway_;
   std::optional<ReplicaSet> set_;
   std::optional<ChunkMover> mover_;
+  std::optional<RestingFiles> resting_;
 };
 
 }  // namespace terrane::server::mongod

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <vector>
 
+#include "common/files_at_rest.h"
 #include "common/logging.h"
 #include "common/process.h"
 #include "common/status.h"
@@ -298,7 +299,7 @@ void Scrubber::Publish() {
 
 void Scrubber::Save() {
   saved_at_ = Clock::System()->Now();
-  if (tables_.directory().empty() || !tables_.IsSameDatabase(core_.store->Tables())) return;
+  if (FilesAreAtRest() || tables_.directory().empty() || !tables_.IsSameDatabase(core_.store->Tables())) return;
   // Without the file, the round only begins again.
   WriteFileAtomically(tables_.directory() / kCheckProgressFile, progress_.SerializeAsString()).IgnoreError();
 }

@@ -167,6 +167,7 @@ void Attendance::Beat() {
   if (!std::exchange(beat_failed_, !answer.ok()) && !answer.ok() && !absl::IsCancelled(answer.status()))
     LogWarn("shard", "the metadata service does not take the heartbeat; trying again", {{"status", answer.status()}});
   if (!answer.ok()) return;
+  writes_are_locked_ = answer->writes_are_locked();
   const WallTime wall = core_->clock->Wall();
   const MonotonicTime now = core_->clock->Now();
   // The metadata service read its clock about half a round trip ago.

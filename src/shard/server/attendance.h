@@ -52,6 +52,9 @@ class Attendance {
   // returned time, and do not read the clock again.
   std::optional<WallTime> TrustedWall() const;
 
+  // By db.fsyncLock(), as of the last answered heartbeat.
+  bool WritesAreLocked() const { return writes_are_locked_; }
+
   // Why the metadata service has not accepted this replica yet, for people. Empty: it has, or was not asked.
   std::string Waiting() const {
     std::lock_guard lock(waiting_mutex_);
@@ -105,6 +108,7 @@ class Attendance {
   const std::shared_ptr<std::atomic<bool>> forgetting_ = std::make_shared<std::atomic<bool>>(false);
   const std::shared_ptr<std::atomic<bool>> raising_ =
       std::make_shared<std::atomic<bool>>(false);  // the same: RaiseLevel
+  std::atomic<bool> writes_are_locked_{false};
   mutable std::mutex waiting_mutex_;
   std::string waiting_;
   std::unique_ptr<Periodic> loop_;

@@ -64,6 +64,11 @@ class RejoiningServer final : public ShardServer {
     if (lock && server_) server_->WithLog(use);
   }
 
+  absl::Status WhileFilesRest(const std::function<void()>& wait) override {
+    const std::shared_lock lock(replacing_, std::try_to_lock);
+    return lock && server_ ? server_->WhileFilesRest(wait) : Unavailable("the replica is starting again");
+  }
+
   void SetMetadata(std::vector<std::string> endpoints) override {
     const std::shared_lock lock(replacing_, std::try_to_lock);
     if (lock && server_) server_->SetMetadata(std::move(endpoints));

@@ -8,6 +8,7 @@
 #include <cstdlib>
 #include <fstream>
 #include <mutex>
+#include <shared_mutex>
 #include <sstream>
 #include <thread>
 #include <utility>
@@ -112,6 +113,14 @@ class ShardServerImpl final : public ShardServer {
 
   void WithLog(const std::function<void(replication::ReplicatedLog&)>& use) override {
     if (host_ && host_->proposer().log() != nullptr) use(*host_->proposer().log());
+  }
+
+  absl::Status WhileFilesRest(const std::function<void()>& wait) override {
+    ++rests_;
+    const std::lock_guard lock(upkeep_mutex_);
+    absl::Status status = host_->store().WhileFilesRest(wait);
+    --rests_;
+    return status;
   }
 
   void SetMetadata(std::vector<std::string> endpoints) override {
@@ -566,15 +575,19 @@ class ShardServerImpl final : public ShardServer {
                                          .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes),
                                          .clock_is_sure = [this] { return clock_.Look().IsSure(); }});
     expiry_ = std::make_unique<Expiry>(&host_->core(), &host_->writes());
-    const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return Ending(); });
-    compaction_loop_ = std::make_unique<Periodic>(Compactor::kInterval, [compactor] { compactor->Run(); });
+    const auto compactor = std::make_shared<Compactor>(&host_->core(), [this] { return UpkeepPauses(); });
+    compaction_loop_ = std::make_unique<Periodic>(Compactor::kInterval, [this, compactor] {
+      if (const std::shared_lock lock(upkeep_mutex_, std::try_to_lock); lock && !UpkeepPauses()) compactor->Run();
+    });
     brake_loop_ = std::make_unique<Periodic>(WriteBrake::kInterval, [this] {
       host_->core().brake->Update(host_->store().Statistics(), Clock::System()->Now());
     });
     retention_loop_ = std::make_unique<Periodic>(ExpirySchedule::kShortestPause, [this] {
+      const std::shared_lock lock(upkeep_mutex_, std::try_to_lock);
+      if (!lock) return;
       ExpireDocuments();
       if (Clock::System()->Now() < trimmed_at_ + kRetentionInterval) return;
-      for (bool has_more = true; has_more && !Ending();) {
+      for (bool has_more = true; has_more && !UpkeepPauses();) {
         retention_->TrimOplog();
         has_more = ExpireRetries();
         ExpireDocuments();
@@ -596,17 +609,19 @@ class ShardServerImpl final : public ShardServer {
     const MonotonicTime end = Clock::System()->Now() + kExpiryPerRound;
     do {
       const std::optional<WallTime> now = attendance_->TrustedWall();
-      if (!now) return false;
+      if (!now || attendance_->WritesAreLocked()) return false;
       retention_->ExpireRetries(*now);
-    } while (retention_->HasMoreToExpire() && Clock::System()->Now() < end && !Ending());
+    } while (retention_->HasMoreToExpire() && Clock::System()->Now() < end && !UpkeepPauses());
     return retention_->HasMoreToExpire();
   }
   void ExpireDocuments() {
     const ExpirySchedule& schedule = ExpirySchedule::OfProcess();
     if (!schedule.enabled || Clock::System()->Now() < expired_at_ + schedule.pause.load()) return;
-    if (const std::optional<WallTime> now = attendance_->TrustedWall()) expiry_->Run(*now, [this] { return Ending(); });
+    if (const std::optional<WallTime> now = attendance_->TrustedWall())
+      expiry_->Run(*now, [this] { return UpkeepPauses() || attendance_->WritesAreLocked(); });
     expired_at_ = Clock::System()->Now();
   }
+  bool UpkeepPauses() { return rests_ > 0 || Ending(); }
   bool Ending() {
     std::lock_guard lock(damage_mutex_);
     return ending_;
@@ -671,6 +686,8 @@ class ShardServerImpl final : public ShardServer {
   std::unique_ptr<Expiry> expiry_;
   MonotonicTime trimmed_at_{0};  // only retention_loop_ uses these two
   MonotonicTime expired_at_{0};
+  std::shared_mutex upkeep_mutex_;  // shared by the runs of the next two
+  std::atomic<int> rests_{0};       // calls of WhileFilesRest, which takes it alone
   std::unique_ptr<Periodic> retention_loop_;
   std::unique_ptr<Periodic> compaction_loop_;
   std::unique_ptr<Periodic> brake_loop_;

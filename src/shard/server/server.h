@@ -99,6 +99,9 @@ class ShardServer {
   virtual std::string address() const = 0;
   // Runs `use` with the log, unless that is not open at present. The log stays open until `use` returns.
   virtual void WithLog(const std::function<void(replication::ReplicatedLog&)>& use) = 0;
+  // Runs `wait` while this replica neither expires nor compacts anything, and its store changes no file. The caller must keep
+  // writes, moves and index builds away, and let `wait` return before Stop.
+  virtual absl::Status WhileFilesRest(const std::function<void()>& wait) = 0;
   // The metadata service has these addresses now.
   virtual void SetMetadata(std::vector<std::string> endpoints) = 0;
   // Refuses new requests, gives running ones up to a second to end, and stops the log. Blocks. May be called twice.
