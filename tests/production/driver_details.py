@@ -95,6 +95,15 @@ def announce_changes(shop: Any) -> None:
     assert next(events)["operationDescription"]["dropTarget"] == replaced
 
 
+def count_equal_replacements(shop: Any) -> None:
+    shop.replaced.insert_one({"_id": 1, "a": 1})
+    for document, modified in ({"a": 1}, 1), ({"_id": 1, "a": 1}, 0):
+        for version in 1, 2:
+            answer = shop.command("update", "replaced", updates=[{"q": {"a": version}, "u": document}])
+            assert (answer["n"], answer["nModified"]) == ((1, modified) if version == 1 else (0, 0))
+    assert shop.replaced.replace_one({"_id": 2}, {"a": 2}, upsert=True).modified_count == 0
+
+
 def give_post_images(shop: Any) -> None:
     shop.create_collection("imaged", changeStreamPreAndPostImages={"enabled": True})
     events = shop.watch([{"$match": {"operationType": "update"}}], full_document="whenAvailable")
@@ -128,7 +137,7 @@ def hide_uncommitted_at_all_proxies(site: Site) -> None:
 def answer_as_mongodb(site: Site) -> None:
     shop = driver(site, Node(site, "node").start()).shop
     for check in (stream_batches, return_keys, list_background, round_buckets, calculate, tell_the_time, announce_changes,
-                  give_post_images):
+                  count_equal_replacements, give_post_images):
         check(shop)
     shop.keyed.create_index("tags")
     assert code_of(shop, {"find": "keyed", "filter": {"tags": 9}, "returnKey": True}) == 238

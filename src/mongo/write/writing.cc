@@ -28,6 +28,12 @@ bool ChangesMany(const Statement& statement) {
 bool MayInsert(const Statement& statement) {
   return statement.has_insert() || statement.update().upsert() || statement.replace().upsert();
 }
+// To MongoDB, a replacement leaves a document as it is only if it begins with the `_id`. Programs that guard a write by a
+// version in its filter take 0 modified documents for a lost race.
+bool AlwaysModifies(const Statement& statement) {
+  const std::string& replacement = statement.replace().replacement();
+  return replacement.size() > kEmptyDocument.size() && FirstField(replacement).name != "_id";
+}
 const std::string& FilterOf(const Statement& statement) {
   return statement.has_update()    ? statement.update().filter()
          : statement.has_replace() ? statement.replace().filter()
@@ -169,7 +175,9 @@ class Writer {
     } else if (statement.has_remove()) {
       tally_.CountDelete(next_, counts.deleted());
     } else {
-      tally_.CountUpdate(next_, counts.matched(), counts.modified(), counts.upserted_id());
+      const bool is_modified = command_.FollowsMongoDb() && AlwaysModifies(statement);
+      tally_.CountUpdate(next_, counts.matched(), is_modified ? counts.matched() : counts.modified(),
+                         counts.upserted_id());
     }
     return absl::OkStatus();
   }
