@@ -285,7 +285,7 @@ def can_be_copied_under_the_lock(site: Site) -> None:
     assert before and files() == before, files().items() ^ before.items()
     assert client.shop.visits.count_documents({}) == visits
     client.admin.command("fsyncUnlock")
-    wait_until(lambda: client.shop.visits.count_documents({}) == 0, "expiry continues")
+    wait_until(lambda: client.shop.visits.find_one() is None, "expiry continues")
     client.admin.command("fsync", lock=True)
     server.stop()
 

@@ -158,7 +158,7 @@ def nothing_expires_under_the_lock(site: Site) -> None:
     wait_until(lambda: datetime.datetime.utcnow() > due + datetime.timedelta(seconds=7), "the document is overdue")
     assert client.shop.visits.count_documents({}) == 1
     client.admin.command("fsyncUnlock")
-    wait_until(lambda: client.shop.visits.count_documents({}) == 0, "it expires")
+    wait_until(lambda: client.shop.visits.find_one() is None, "it expires")
 
 
 def default_concerns_reach_all_proxies(site: Site) -> None:
