@@ -58,8 +58,11 @@ class ParsedSearch final : public document::TextSearch {
 
   bool Matches(std::string_view document) const override {
     const auto texts = TextsOf(fields_, document);
-    if (!texts.ok() || !HasTerm(*texts, terms_, {}) || HasTerm(*texts, unwanted_.terms, exactness_)) return false;
-    return (!is_exact() || HasTerm(*texts, wanted_.terms, exactness_)) && (phrases() == 0 || MatchesPhrases(*texts));
+    // Only the index lacks stop words. So "-others" excludes a text with "other".
+    Exactness of_text = exactness_;
+    of_text.stop_words = true;
+    if (!texts.ok() || !HasTerm(*texts, terms_, {}) || HasTerm(*texts, unwanted_.terms, of_text)) return false;
+    return (!is_exact() || HasTerm(*texts, wanted_.terms, of_text)) && (phrases() == 0 || MatchesPhrases(*texts));
   }
 
   double Score(std::string_view document) const override {

@@ -57,7 +57,7 @@ void AppendWithoutAccents(UChar32 character, icu::UnicodeString* out) {
   out->append(composer->normalize(kept, error));
 }
 
-// Empty for a stop word.
+// Empty for a stop word that is ignored.
 std::string TermOf(std::string_view word, const Language& language, Exactness exactness) {
   if (word.size() > kLongestWord) {
     const std::string folded = Folded(word, language, exactness);
@@ -65,7 +65,7 @@ std::string TermOf(std::string_view word, const Language& language, Exactness ex
                   document::HashValue(document::Value::String(folded)));
   }
   const std::string lower = Folded(word, language, {.accents = true});
-  if (language.IsStopWord(lower)) return "";
+  if (!exactness.stop_words && language.IsStopWord(lower)) return "";
   // The stemmer reads only valid UTF-8. Folded also replaces invalid bytes.
   const std::string stem =
       language.Stem(exactness.letter_case ? Folded(word, language, {.letter_case = true, .accents = true}) : lower);
@@ -73,17 +73,18 @@ std::string TermOf(std::string_view word, const Language& language, Exactness ex
 }
 
 // Most words of a text are frequent ones, and a stem takes ten times as long as a look into this table.
-const std::string& RememberedTermOf(std::string_view word, const Language& language) {
+const std::string& RememberedTermOf(std::string_view word, const Language& language, bool stop_words) {
   struct Known {
     const Language* language = nullptr;
+    bool stop_words = false;
     std::string word;
     std::string term;
   };
   constexpr size_t kKnownWords = 8192;
   thread_local std::vector<Known> table(kKnownWords);
-  Known& known = table[std::hash<std::string_view>()(word) % kKnownWords];
-  if (known.language != &language || known.word != word)
-    known = {&language, std::string(word), TermOf(word, language, {})};
+  Known& known = table[(std::hash<std::string_view>()(word) + (stop_words ? 1 : 0)) % kKnownWords];
+  if (known.language != &language || known.stop_words != stop_words || known.word != word)
+    known = {&language, stop_words, std::string(word), TermOf(word, language, {.stop_words = stop_words})};
   return known.term;
 }
 
@@ -136,7 +137,7 @@ const std::string* Terms::Next() {
     if (word.empty()) continue;
     const bool is_usual = !exactness_.letter_case && !exactness_.accents && word.size() <= kLongestKnown;
     if (!is_usual) term_ = TermOf(word, language_, exactness_);
-    const std::string& term = is_usual ? RememberedTermOf(word, language_) : term_;
+    const std::string& term = is_usual ? RememberedTermOf(word, language_, exactness_.stop_words) : term_;
     if (!term.empty()) return &term;
   }
   return nullptr;

@@ -12,6 +12,7 @@ namespace terrane::text {
 struct Exactness {
   bool letter_case = false;
   bool accents = false;
+  bool stop_words = false;
 };
 
 std::string Folded(std::string_view text, const Language& language, Exactness exactness);

@@ -74,12 +74,13 @@ def unusual_indexes_search_like_mongodb(site: Site) -> None:
     both.fill([{"t": "cats", "at": point(1, 1), "l": [1, 2], "m": [3, 4], "s": 1}, {"u": "cats", "at": point(5, 1), "l": 2, "m": 5, "s": 1},
                {"a": {"b": "cats"}}])
     for name in "c", "plain":
-        both.run(insert(name, {"_id": 3, "a.b": "cats", "s": 1}))
+        both.run(insert(name, {"_id": 3, "a.b": "cats", "s": 1}, {"_id": 4, "u": "other cats"}, {"_id": 5, "u": "Other cats"}))
     inside = {"at": {"$geoWithin": {"$geometry": polygon(SQUARE)}}}
     wider = {"at": {"$geoWithin": {"$geometry": polygon([[2 * x, y] for x, y in SQUARE])}}}
     scores = {"filter": CATS, "projection": {"s": SCORE}}
     cases: list[tuple[Any, list[Any]]] = [
         ({"key": {"$**": "text"}, "weights": {"$**": 5, "t": 2}}, [scores]), ({"key": {"a.b": "text"}}, [scores]),
+        ({"key": {"u": "text"}}, [{"filter": {"$text": {"$search": "cats -others", "$caseSensitive": exact}}} for exact in (False, True)]),
         ({"key": {"at": "2dsphere", "l": 1, "m": 1}}, [{"hint": "i"}, {"filter": wider | {"l": 2, "m": 3}}, {"filter": NEAR | {"m": 4}}]),
         ({"key": {"s": 1}, "partialFilterExpression": inside}, [{"hint": "i"}, *({"filter": one | {"s": 1}} for one in (inside, wider))])]
     for name, (index, finds) in itertools.product(("c", "plain"), cases):
