@@ -15,6 +15,8 @@ using KindOfWrite = DocumentWrite::Kind;
 constexpr size_t kWritesInATransaction = 500, kBytesInATransaction = 4 << 20;
 // A chunk that moves makes a transaction fail.
 constexpr int kAttemptsOfATransaction = 3;
+// An application that still tries to write holds a document for a moment before MongoDB refuses it.
+constexpr int kWriteConflict = 112, kConflictsOfAWrite = 200;
 
 // Each build of MongoDB has its own version of ICU, and refuses another one.
 std::string WithoutVersion(std::string_view collation) {
@@ -92,7 +94,7 @@ absl::Status SendWrites(MongoSession& session, const Schema& schema, std::span<D
 
 // A refusal ends the transaction, so the other writes are sent again.
 absl::Status MongodbSide::WritePart(const Schema& schema, std::span<DocumentWrite* const> part) {
-  for (int failures = 0;;) {
+  for (int failures = 0, conflicts = 0;;) {
     bool refused = false;
     absl::Status status;
     if (schema.is_capped()) {
@@ -102,6 +104,11 @@ absl::Status MongodbSide::WritePart(const Schema& schema, std::span<DocumentWrit
     }
     for (DocumentWrite* write : part) write->changed = false;
     status = marker_->InTransaction([&](MongoSession& session) { return SendWrites(session, schema, part, &refused); });
+    if (tools::MongoCodeOf(status) == kWriteConflict && ++conflicts < kConflictsOfAWrite) {
+      if (part.size() == 1) continue;
+      TERRANE_RETURN_IF_ERROR(WritePart(schema, part.first(part.size() / 2)));  // fewer documents, fewer conflicts
+      return WritePart(schema, part.subspan(part.size() / 2));
+    }
     if (!refused && (!absl::IsUnavailable(status) || ++failures == kAttemptsOfATransaction)) return status;
   }
 }

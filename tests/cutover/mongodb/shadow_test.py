@@ -125,7 +125,9 @@ class ShadowCase(MongodbCase):
         self.assertNotIn("secret", "".join(shapes))
 
 
-class FromReplicaSet(ShadowCase):
+class BesideAnAgent(ShadowCase):
+    """It has its own servers, because the agent's command stays in the log that MongoDB keeps in memory."""
+
     def test_a_refused_command_of_an_agent_is_no_finding(self) -> None:
         fill(self.theirs)
         self.follow()
@@ -134,6 +136,8 @@ class FromReplicaSet(ShadowCase):
             self.rig.root.admin.command("lockInfo")
         self.assertEqual(self.shadow(*logs, code=0)["admin lockInfo"]["refusals"], 1)
 
+
+class FromReplicaSet(ShadowCase):
     def test_reports_refusals_while_the_cutover_runs(self) -> None:
         fill(self.theirs)
         self.follow(leave_out=["shop.ignored"])

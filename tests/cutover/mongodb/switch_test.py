@@ -4,6 +4,7 @@
 usage: switch_test.py TERRANE [CLASS[.TEST]...]
 """
 import random
+import re
 import signal
 import unittest
 from typing import Any
@@ -101,13 +102,13 @@ class Switch(MongodbCase):
 
 
 def move_chunk(admin: Any, shard: str) -> None:
-    """MongoDB gives a move up if it meets the end of the one before, or a change of the collection."""
+    """MongoDB gives a move up if it meets the end of the one before, a change of the collection, or a slow transaction."""
     for attempts_left in reversed(range(5)):
         try:
             admin.command("moveChunk", "shop.orders", find={"customer": 9950}, to=shard)
             return
         except OperationFailure as error:
-            if attempts_left == 0 or "migrate failed" not in str(error):
+            if attempts_left == 0 or not re.search("migrate failed|LockTimeout", str(error)):
                 raise
 
 
