@@ -50,7 +50,8 @@ void Redact(google::protobuf::Message* message) {
     if (field->name() == "password") {
       reflection.SetString(message, field, "(hidden)");
     } else if (field->name() == "keys" || field->name() == "sha1_keys" || field->name().ends_with("credentials") ||
-               field->name() == "custom_data" || field->name() == "request_id" || field->name() == "chunks") {
+               field->name() == "custom_data" || field->name() == "request_id" || field->name() == "chunks" ||
+               field->name() == "targets" || field->name().ends_with("_files")) {
       reflection.ClearField(message, field);
     } else if (field->is_repeated()) {
       const bool of_roles = field->message_type() == v1::UserRole::descriptor();

@@ -12,6 +12,7 @@
 #include "query/pipeline.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
+#include "terrane/v1/backup_jobs.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/transactions.pb.h"
 
@@ -264,7 +265,8 @@ bool ChangesData(const Message& statement) {
   }
   const auto* const type = statement.GetDescriptor();
   return type == v1::CommitRequest::descriptor() || type == v1::ApplyRequest::descriptor() ||
-         type == v1::RestoreCollectionRequest::descriptor() || ChangesData(RuleFor(type).actions);
+         type == v1::RestoreCollectionRequest::descriptor() || type == v1::LoadChunksRequest::descriptor() ||
+         ChangesData(RuleFor(type).actions);
 }
 
 }  // namespace terrane::access

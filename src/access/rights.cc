@@ -5,6 +5,7 @@
 #include "common/status.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
+#include "terrane/v1/backup_jobs.pb.h"
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/diagnostics.pb.h"
@@ -113,9 +114,11 @@ class Rules {
     Add<v1::StepDownRequest>(action::kStepDown, Kind::kCommand);
     Add<v1::FinishUpgradeRequest>(action::kFinishUpgrade, Kind::kCommand);
     Add<v1::SetSettingRequest>(action::kSetSetting, Kind::kCommand);
-    Add<v1::GetCatalogRequest, v1::ReadChunksRequest, v1::NoteBackupRequest>(action::kBackUp, Kind::kCommand);
-    Add<v1::InspectGroupRequest>(action::kAll, Kind::kLook);
-    Add<v1::RestoreCollectionRequest, v1::RecoverGroupRequest>(action::kAll, Kind::kCommand);
+    Add<v1::GetCatalogRequest, v1::ReadChunksRequest, v1::SaveChunksRequest, v1::NoteBackupRequest>(action::kBackUp,
+                                                                                                    Kind::kCommand);
+    Add<v1::GetHistoryRequest, v1::SaveChangesRequest>(action::kBackUp, Kind::kLook);
+    Add<v1::InspectGroupRequest, v1::CheckFilesRequest, v1::SupplyFileRequest>(action::kAll, Kind::kLook);
+    Add<v1::RestoreCollectionRequest, v1::LoadChunksRequest, v1::RecoverGroupRequest>(action::kAll, Kind::kCommand);
   }
 
   void AddPlacement() {

@@ -1,12 +1,12 @@
-#include "backup/backup_store.h"
+#include "archive/backup_store.h"
 
 #include <utility>
 
-#include "backup/backup_store_directory.h"
-#include "backup/backup_store_s3.h"
+#include "archive/backup_store_directory.h"
+#include "archive/backup_store_s3.h"
 #include "common/status.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
                                                              std::chrono::milliseconds patience,
@@ -19,4 +19,12 @@ absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& 
   return OpenDirectoryStore(place);
 }
 
-}  // namespace terrane::tools
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenDescribedStore(const v1::ArchivePlace& place,
+                                                                std::chrono::milliseconds patience,
+                                                                std::function<bool()> cancelled) {
+  if (!place.bucket().empty()) return OpenS3Store(place, patience, std::move(cancelled));
+  if (!place.directory().starts_with('/')) return NotFound("the command has named no place");
+  return OpenDirectoryStore(place.directory());
+}
+
+}  // namespace terrane::archive

@@ -1,4 +1,4 @@
-#include "backup/backup_store_directory.h"
+#include "archive/backup_store_directory.h"
 
 #include <fcntl.h>
 #include <sys/file.h>
@@ -14,8 +14,9 @@
 #include "common/directories.h"
 #include "common/private_file.h"
 #include "common/status.h"
+#include "common/utf8.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 namespace {
 
 class DirectoryStore final : public BackupStore {
@@ -54,12 +55,23 @@ class DirectoryStore final : public BackupStore {
     return !error && entry == end(entry);
   }
 
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
-    std::vector<std::string> names;
+  v1::ArchivePlace Describe() const override {
+    v1::ArchivePlace place;
+    std::error_code ignored;
+    const std::string path = std::filesystem::absolute(directory_, ignored);
+    if (IsUtf8(path)) place.set_directory(path);
+    return place;
+  }
+
+  absl::StatusOr<Sizes> List(const std::string& folder) const override {
+    Sizes names;
     std::error_code error;
     for (std::filesystem::directory_iterator entry(directory_ / folder, error); !error && entry != end(entry);
-         entry.increment(error))
-      names.push_back(folder + entry->path().filename().native());
+         entry.increment(error)) {
+      std::error_code is_no_file;
+      const uintmax_t size = entry->file_size(is_no_file);
+      names[folder + entry->path().filename().native()] = is_no_file ? 0 : static_cast<int64_t>(size);
+    }
     if (!error || error == std::errc::no_such_file_or_directory) return names;
     return MakeStatus(absl::StatusCode::kUnknown, "cannot list ", PathOf(folder), ": ", error.message());
   }
@@ -82,7 +94,7 @@ class DirectoryStore final : public BackupStore {
   absl::Status Write(const std::string& name, std::string_view content) override {
     const std::filesystem::path path = directory_ / name;
     if (name.find('/') != std::string::npos) TERRANE_RETURN_IF_ERROR(MakeDirectories(path.parent_path()));
-    absl::Status status = ReplacePrivateFile(path, content);
+    absl::Status status = tools::ReplacePrivateFile(path, content);
     if (!status.ok()) unlink((path.native() + ".new").c_str());
     return status;
   }
@@ -104,4 +116,4 @@ std::unique_ptr<BackupStore> OpenDirectoryStore(std::filesystem::path directory)
   return std::make_unique<DirectoryStore>(std::move(directory));
 }
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

@@ -1,4 +1,4 @@
-#include "backup/backup_store_s3.h"
+#include "archive/backup_store_s3.h"
 
 #include <openssl/evp.h>
 #include <openssl/sha.h>
@@ -14,12 +14,15 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
-#include "backup/curl_library.h"
-#include "backup/s3_keys.h"
+#include "archive/curl_library.h"
+#include "archive/s3_keys.h"
+#include "common/process.h"
 #include "common/status.h"
+#include "common/utf8.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 namespace {
 
 constexpr std::chrono::milliseconds kFirstS3Pause(100);
@@ -35,6 +38,7 @@ struct S3Place {
   std::string prefix;  // empty, or with a slash at the end
   std::string region;
   std::string ca_file;
+  std::string authorities;  // PEM, instead of that file
 };
 
 struct S3Request {
@@ -126,17 +130,42 @@ class S3Store final : public BackupStore {
     return first == answer.body.rfind("<Key>") && answer.body.find("/</Key>") != std::string::npos;
   }
 
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
+  absl::StatusOr<Sizes> List(const std::string& folder) const override {
     const std::string query = "?list-type=2&prefix=" + S3Escape(place_.prefix + folder, false);
-    TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.target = query}));
-    TERRANE_RETURN_IF_ERROR(StatusOf(answer, folder));
-    std::vector<std::string> names;
-    // XML may have escaped the prefix, but not the names that backups give.
-    for (size_t end = answer.body.find("</Key>"); end != std::string::npos; end = answer.body.find("</Key>", end + 1)) {
-      const size_t begin = answer.body.rfind(folder, end);
-      if (begin != std::string::npos) names.push_back(answer.body.substr(begin, end - begin));
+    Sizes names;
+    for (size_t known = SIZE_MAX; std::exchange(known, names.size()) != names.size();) {
+      const std::string after =
+          names.empty() ? "" : "&start-after=" + S3Escape(place_.prefix + names.rbegin()->first, false);
+      TERRANE_ASSIGN_OR_RETURN(const S3Answer answer, Send({.target = query + after}));
+      TERRANE_RETURN_IF_ERROR(StatusOf(answer, folder));
+      const std::string_view xml = answer.body;
+      // XML may have escaped the prefix, but not the names that backups give.
+      for (size_t end = xml.find("</Key>"); end != std::string::npos; end = xml.find("</Key>", end + 1)) {
+        const size_t begin = xml.rfind(folder, end);
+        const size_t object = xml.rfind("<Contents>", end);
+        if (begin == std::string::npos || object == std::string::npos) continue;
+        int64_t& size = names[std::string(xml.substr(begin, end - begin))];
+        if (!absl::SimpleAtoi(std::string(S3ErrorPart(xml.substr(object), "Size")), &size)) size = 0;
+      }
+      if (S3ErrorPart(xml, "IsTruncated") != "true") break;
     }
     return names;
+  }
+
+  v1::ArchivePlace Describe() const override {
+    v1::ArchivePlace place;
+    const std::string authorities = place_.ca_file.empty() ? "" : ReadWholeFile(place_.ca_file).value_or("");
+    if (!IsUtf8(place_.bucket + place_.prefix)) return place;
+    place.set_bucket(place_.bucket);
+    place.set_prefix(place_.prefix);
+    place.set_endpoint(place_.endpoint);
+    place.set_region(place_.region);
+    if (IsUtf8(authorities)) place.set_authorities(authorities);
+    const S3Keys keys = keys_->Get();
+    place.mutable_credentials()->set_id(keys.id);
+    place.mutable_credentials()->set_secret(keys.secret);
+    place.mutable_credentials()->set_session_token(keys.session_token);
+    return place;
   }
 
   absl::Status BeginWriting() override { return absl::OkStatus(); }
@@ -250,6 +279,8 @@ class S3Store final : public BackupStore {
     set(CURLOPT_USERNAME, keys.id.c_str());
     set(CURLOPT_PASSWORD, keys.secret.c_str());
     if (!place_.ca_file.empty()) set(CURLOPT_CAINFO, place_.ca_file.c_str());
+    curl_blob authorities{const_cast<char*>(place_.authorities.data()), place_.authorities.size(), CURL_BLOB_COPY};
+    if (!place_.authorities.empty()) set(CURLOPT_CAINFO_BLOB, &authorities);
     set(CURLOPT_NOSIGNAL, 1L);
     set(CURLOPT_CONNECTTIMEOUT, kS3ConnectSeconds);
     set(CURLOPT_LOW_SPEED_LIMIT, 1L);
@@ -282,6 +313,11 @@ class S3Store final : public BackupStore {
   mutable std::vector<CURL*> idle_;  // guarded by mutex_
 };
 
+bool IsS3Endpoint(const std::string& endpoint) {
+  return (endpoint.starts_with("https://") || endpoint.starts_with("http://")) &&
+         endpoint.find_first_of("@?#") == std::string::npos;
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
@@ -295,8 +331,7 @@ absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place,
   }
   if (endpoint.empty()) endpoint = S3Variable("AWS_ENDPOINT_URL");
   if (endpoint.ends_with('/')) endpoint.pop_back();
-  if (!(endpoint.starts_with("https://") || endpoint.starts_with("http://")) ||
-      endpoint.find_first_of("@?#") != std::string::npos) {
+  if (!IsS3Endpoint(endpoint)) {
     return InvalidArgument(place, " needs the address of its store in --s3-endpoint or AWS_ENDPOINT_URL; expected ",
                            "https://HOST[:PORT] or http://HOST[:PORT]");
   }
@@ -312,4 +347,22 @@ absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place,
   return std::make_unique<S3Store>(std::move(parts), std::move(keys), patience, std::move(cancelled));
 }
 
-}  // namespace terrane::tools
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(const v1::ArchivePlace& place,
+                                                         std::chrono::milliseconds patience,
+                                                         std::function<bool()> cancelled) {
+  if (!IsS3Endpoint(place.endpoint())) return InvalidArgument("endpoint: expected https://HOST or http://HOST");
+  const v1::ArchivePlace::Keys& keys = place.credentials();
+  // They become headers.
+  if ((keys.id() + keys.session_token() + place.region()).find_first_of("\r\n") != std::string::npos)
+    return InvalidArgument("credentials: they have a line break");
+  TERRANE_RETURN_IF_ERROR(Curl().status);
+  S3Place parts{.endpoint = place.endpoint(),
+                .bucket = place.bucket(),
+                .prefix = place.prefix(),
+                .region = place.region(),
+                .authorities = place.authorities()};
+  auto source = std::make_unique<S3KeySource>(S3Keys{keys.id(), keys.secret(), keys.session_token()});
+  return std::make_unique<S3Store>(std::move(parts), std::move(source), patience, std::move(cancelled));
+}
+
+}  // namespace terrane::archive

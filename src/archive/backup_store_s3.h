@@ -6,9 +6,9 @@
 #include <string>
 #include <string_view>
 
-#include "backup/backup_store.h"
+#include "archive/backup_store.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 
 inline constexpr std::string_view kS3Scheme = "s3://";
 
@@ -17,5 +17,9 @@ inline constexpr std::string_view kS3Scheme = "s3://";
 absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(std::string_view place, std::string endpoint,
                                                          std::chrono::milliseconds patience,
                                                          std::function<bool()> cancelled);
+// See OpenDescribedStore.
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenS3Store(const v1::ArchivePlace& place,
+                                                         std::chrono::milliseconds patience,
+                                                         std::function<bool()> cancelled);
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

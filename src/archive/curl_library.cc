@@ -1,10 +1,10 @@
-#include "backup/curl_library.h"
+#include "archive/curl_library.h"
 
 #include <dlfcn.h>
 
 #include "common/status.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 namespace {
 
 CurlLibrary WithoutCurl(const char* cause) {
@@ -31,4 +31,4 @@ const CurlLibrary& Curl() {
   return library;
 }
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

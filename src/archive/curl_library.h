@@ -7,7 +7,7 @@
 
 #include "absl/status/status.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 
 #define TERRANE_CURL_FUNCTIONS(F) \
   F(easy_cleanup)                 \
@@ -32,4 +32,4 @@ struct CurlLibrary {
 // Thread-safe.
 const CurlLibrary& Curl();
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

@@ -1,4 +1,4 @@
-#include "backup/s3_keys.h"
+#include "archive/s3_keys.h"
 
 #include <cstdio>
 #include <cstdlib>
@@ -7,18 +7,13 @@
 #include "document/extended_json.h"
 #include "document/value.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 namespace {
 
 constexpr char kKeysCommandVariable[] = "TERRANE_S3_KEYS_COMMAND";
 
 absl::StatusOr<S3Keys> KeysFromCommand(const std::string& command) {
-  constexpr size_t kMostOutput = size_t{64} << 10;
-  FILE* const pipe = popen(command.c_str(), "re");
-  if (pipe == nullptr) return Unavailable(kKeysCommandVariable, " cannot be started");
-  std::string output(kMostOutput, '\0');
-  output.resize(std::fread(output.data(), 1, output.size(), pipe));
-  if (pclose(pipe) != 0) return Unavailable(kKeysCommandVariable, " has failed");
+  TERRANE_ASSIGN_OR_RETURN(const std::string output, OutputOfKeyCommand(command, kKeysCommandVariable));
   const absl::StatusOr<std::string> answer = document::DocumentFromJson(output);
   const auto text = [&](std::string_view name) {
     const auto value = answer.ok() ? document::FindDirect(*answer, name) : std::nullopt;
@@ -31,6 +26,16 @@ absl::StatusOr<S3Keys> KeysFromCommand(const std::string& command) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::string> OutputOfKeyCommand(const std::string& command, const std::string& name) {
+  constexpr size_t kMostOutput = size_t{64} << 10;
+  FILE* const pipe = popen(command.c_str(), "re");
+  if (pipe == nullptr) return Unavailable(name, " cannot be started");
+  std::string output(kMostOutput, '\0');
+  output.resize(std::fread(output.data(), 1, output.size(), pipe));
+  if (pclose(pipe) != 0) return Unavailable(name, " has failed");
+  return output;
+}
 
 std::string S3Variable(const char* name) {
   const char* const value = std::getenv(name);
@@ -62,4 +67,4 @@ absl::StatusOr<bool> S3KeySource::Renew(const S3Keys& refused) {
   return keys_ != refused;
 }
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

@@ -4,10 +4,11 @@
 #include <memory>
 #include <mutex>
 #include <string>
+#include <utility>
 
 #include "absl/status/statusor.h"
 
-namespace terrane::tools {
+namespace terrane::archive {
 
 struct S3Keys {
   std::string id;
@@ -19,6 +20,7 @@ struct S3Keys {
 // Thread-safe.
 class S3KeySource {
  public:
+  explicit S3KeySource(S3Keys keys = {}) : keys_(std::move(keys)) {}
   // Takes the output of TERRANE_S3_KEYS_COMMAND, which has the form of AWS's credential_process. Without that variable,
   // takes AWS's variables. Errors quote no key.
   static absl::StatusOr<std::unique_ptr<S3KeySource>> FromEnvironment();
@@ -33,7 +35,10 @@ class S3KeySource {
   S3Keys keys_;
 };
 
+// What a shell command prints, up to 64 KiB. Errors call it `name`.
+absl::StatusOr<std::string> OutputOfKeyCommand(const std::string& command, const std::string& name);
+
 // Empty: it is not set.
 std::string S3Variable(const char* name);
 
-}  // namespace terrane::tools
+}  // namespace terrane::archive

@@ -8,7 +8,9 @@
 namespace terrane::tools {
 
 ArchiveWriter::ArchiveWriter(BackupStore* store, std::string cluster)
-    : store_(*store), cluster_(std::move(cluster)), number_(std::hash<std::string>()(NewUniqueBytes())) {}
+    : store_(*store), cluster_(std::move(cluster)), number_(std::hash<std::string>()(NewUniqueBytes())) {
+  set_seal(store->seal());
+}
 
 absl::Status ArchiveWriter::Begin() {
   std::lock_guard lock(mutex_);

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "backup/backup_store.h"
+#include "backup/backup_folder.h"
 #include "terrane/v1/backup_archive.pb.h"
 
 namespace terrane::tools {
@@ -18,6 +18,7 @@ class ArchiveWriter final : public BackupStore {
  public:
   ArchiveWriter(BackupStore* store, std::string cluster);
 
+  uint64_t number() const { return number_; }
   // Takes the archive over, or creates it. Call it first.
   absl::Status Begin();
   // The manifest as it is stored. After a failed write, only the store knows whether it has changed.
@@ -32,9 +33,8 @@ class ArchiveWriter final : public BackupStore {
     return store_.Read(name, offset, most);
   }
   absl::StatusOr<bool> IsEmpty() const override { return store_.IsEmpty(); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
-    return store_.List(folder);
-  }
+  absl::StatusOr<Sizes> List(const std::string& folder) const override { return store_.List(folder); }
+  v1::ArchivePlace Describe() const override { return store_.Describe(); }
   absl::Status BeginWriting() override { return store_.BeginWriting(); }
   absl::Status Write(const std::string& name, std::string_view content) override;
   absl::Status Remove(const std::string& name) override;

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "backup/backup_archive.h"
+#include "backup/base_recorder.h"
 #include "common/hybrid_clock.h"
 #include "document/value.h"
 #include "streams/change_reader.h"
@@ -66,12 +67,12 @@ absl::Status AddArchivedChange(const v1::ChangeEvent& event, v1::ArchivedChanges
 class ChangeArchiver {
  public:
   ChangeArchiver(client::Client* client, ArchiveWriter* archive, v1::ArchivedBase base, const client::CallOptions* call)
-      : client_(*client), archive_(*archive), call_(*call), base_(std::move(base)) {}
+      : client_(*client), call_(*call), recorder_(client, archive, std::move(base), call) {}
 
   absl::Status Run(const std::function<absl::Status(int64_t)>& stored) {
-    TERRANE_ASSIGN_OR_RETURN(const int64_t now_ms, SaveCatalog());
+    TERRANE_ASSIGN_OR_RETURN(const int64_t now_ms, recorder_.SaveCatalog());
     v1::ReadChangesRequest request;
-    request.set_resume_token(base_.resume_token());
+    request.set_resume_token(recorder_.base().resume_token());
     request.set_full_document(true);
     request.set_max_wait_ms(kWaitForChangesMs);
     for (bool complete = false; !complete;) {
@@ -98,7 +99,7 @@ class ChangeArchiver {
         complete = page.complete_time() >= EndOfMoment(now_ms);
       }
       // A collection may have been created since the catalog was read, and its changes need its shard key.
-      if (complete && !file.changes().empty()) TERRANE_RETURN_IF_ERROR(SaveCatalog().status());
+      if (complete && !file.changes().empty()) TERRANE_RETURN_IF_ERROR(recorder_.SaveCatalog().status());
       const int64_t until_ms = complete ? now_ms : WallOfHybrid(page.complete_time()).count() - 1;
       TERRANE_RETURN_IF_ERROR(SaveChanges(&file, request.resume_token(), until_ms));
       TERRANE_RETURN_IF_ERROR(stored(file.changes_size()));
@@ -107,77 +108,31 @@ class ChangeArchiver {
   }
 
  private:
-  // The base has the collection's documents under its old key, so it ends before the switch. The token stays before it,
-  // too, so that the next call finds the same. A shard with a slow clock may give the first new writes earlier times.
+  // The token stays before the switch, so that the next call finds the same.
   absl::Status EndAtSwitch(v1::ArchivedChanges* file, const std::string& token, const v1::ReadChangesResponse& page) {
-    const WallTime until = WallOfHybrid(page.resharded_time()) - HybridClock::kMaxAhead;
-    TERRANE_RETURN_IF_ERROR(SaveChanges(file, token, until.count()));
+    TERRANE_RETURN_IF_ERROR(SaveChanges(file, token, LastMomentBeforeResharding(page.resharded_time())));
     return absl::OutOfRangeError(StrCat(page.resharded(), " was resharded"));
   }
 
-  // Returns a moment after the catalog was read.
-  absl::StatusOr<int64_t> SaveCatalog() {
-    v1::ArchivedCatalog saved;
-    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), saved.mutable_catalog(), call_));
-    TERRANE_ASSIGN_OR_RETURN(const v1::ListShardsResponse shards, client_.ListShards(call_));
-    for (const v1::Shard& shard : shards.shards()) {
-      if (!shard.tags().empty()) *(*saved.mutable_tags())[shard.name()].mutable_tags() = shard.tags();
-    }
-    const uint32_t crc = ChecksumOfMessage(saved);
-    TERRANE_ASSIGN_OR_RETURN(const v1::ReadChangesResponse now, OpenChanges(client_, call_));
-    saved.set_time(now.complete_time());
-    if (base_.catalogs() == 0 || crc != base_.catalog_crc32c()) {
-      const uint32_t number = base_.catalogs() + 1;
-      TERRANE_RETURN_IF_ERROR(WriteArchiveFile(archive_, base_, ArchiveFile::kCatalog, number, saved).status());
-      TERRANE_RETURN_IF_ERROR(Record([&](v1::ArchivedBase& base) {
-        base.set_catalogs(number);
-        base.set_catalog_crc32c(crc);
-      }));
-    }
-    return WallOfHybrid(saved.time()).count();
-  }
-
   absl::Status SaveChanges(v1::ArchivedChanges* file, const std::string& token, int64_t until_ms) {
-    uint32_t crc = base_.changes_crc32c();
-    uint32_t files = base_.change_files();
-    if (!file->changes().empty()) {
-      file->set_previous_crc32c(crc);
-      TERRANE_ASSIGN_OR_RETURN(crc, WriteArchiveFile(archive_, base_, ArchiveFile::kChanges, ++files, *file));
-    }
-    return Record([&](v1::ArchivedBase& base) {
-      base.set_change_files(files);
-      base.set_changes_crc32c(crc);
+    const auto bytes = static_cast<int64_t>(file->ByteSizeLong());
+    return recorder_.SaveChanges(file, until_ms, [&](v1::ArchivedBase& base) {
       base.set_changes(base.changes() + file->changes_size());
-      base.set_change_bytes(base.change_bytes() + static_cast<int64_t>(file->ByteSizeLong()));
+      base.set_change_bytes(base.change_bytes() + bytes);
       base.set_resume_token(token);
-      base.set_until_ms(std::max(base.until_ms(), until_ms));
-    });
-  }
-
-  absl::Status Record(const std::function<void(v1::ArchivedBase&)>& change) {
-    return archive_.Change([&](v1::BackupArchive& archive) {
-      for (v1::ArchivedBase& base : *archive.mutable_bases()) {
-        if (base.number() != base_.number()) continue;
-        change(base);
-        base_ = base;
-      }
     });
   }
 
   client::Client& client_;
-  ArchiveWriter& archive_;
   const client::CallOptions& call_;
-  v1::ArchivedBase base_;
+  BaseRecorder recorder_;
 };
 
 }  // namespace
 
-absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, const client::CallOptions& call) {
-  return ReadPageOfChanges(client, {}, call);
-}
-
-absl::Status ArchiveChanges(client::Client& client, ArchiveWriter& archive, const v1::ArchivedBase& base,
-                            const client::CallOptions& call, const std::function<absl::Status(int64_t)>& stored) {
+absl::Status ArchiveStreamedChanges(client::Client& client, ArchiveWriter& archive, const v1::ArchivedBase& base,
+                                    const client::CallOptions& call,
+                                    const std::function<absl::Status(int64_t)>& stored) {
   return ChangeArchiver(&client, &archive, base, &call).Run(stored);
 }
 

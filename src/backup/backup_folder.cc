@@ -3,9 +3,7 @@
 #include <google/protobuf/util/json_util.h>
 
 #include <algorithm>
-#include <mutex>
 #include <set>
-#include <thread>
 
 #include "absl/strings/str_format.h"
 #include "common/crc32c.h"
@@ -122,38 +120,8 @@ v1::Digest TotalOf(const v1::BackupManifest& manifest) {
   return total;
 }
 
-void AddDigest(const v1::Digest& digest, v1::Digest* total) {
-  const auto add = [](int64_t a, int64_t b) {
-    return static_cast<int64_t>(static_cast<uint64_t>(a) + static_cast<uint64_t>(b));
-  };
-  total->set_low(total->low() + digest.low());
-  total->set_high(total->high() + digest.high() + (total->low() < digest.low() ? 1 : 0));
-  total->set_count(add(total->count(), digest.count()));
-  total->set_bytes(add(total->bytes(), digest.bytes()));
-}
-
 std::string SumText(const v1::Digest& digest) {
   return absl::StrFormat("%016x%016x", digest.high(), digest.low());
-}
-
-absl::Status RunJobs(size_t jobs, size_t threads, const std::function<absl::Status(size_t)>& work) {
-  std::mutex mutex;
-  size_t next = 0;
-  absl::Status first_error;
-  const auto run = [&] {
-    std::unique_lock lock(mutex);
-    while (next < jobs && first_error.ok()) {
-      const size_t job = next++;
-      lock.unlock();
-      const absl::Status status = work(job);
-      lock.lock();
-      first_error.Update(status);
-    }
-  };
-  std::vector<std::thread> workers;
-  for (size_t i = 0; i < std::min(jobs, threads); ++i) workers.emplace_back(run);
-  for (std::thread& worker : workers) worker.join();
-  return first_error;
 }
 
 }  // namespace terrane::tools

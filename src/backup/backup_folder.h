@@ -8,16 +8,22 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "backup/backup_store.h"
+#include "archive/backup_store.h"
+#include "archive/run_jobs.h"
+#include "archive/shard_files.h"
+#include "common/request_settings.h"
 #include "terrane/v1/backup.pb.h"
 
 namespace terrane::tools {
 
+using archive::AddDigest;
+using archive::BackupStore;
+using archive::kManifestName;
+using archive::RunJobs;
+
 inline constexpr uint32_t kSingleCopyFormat = 1;
 inline constexpr uint32_t kArchiveFormat = 2;
-inline constexpr char kManifestName[] = "manifest.json";
-// Of a cluster, while a restore into it has not finished.
-inline constexpr char kRestoreSetting[] = "restore.unfinished";
+inline constexpr uint32_t kShardFilesFormat = 3;
 
 // Gets a line about the work so far, on any thread, one call at a time. Its error ends the work.
 using Tell = std::function<absl::Status(const std::string&)>;
@@ -59,11 +65,7 @@ absl::Status CheckDocumentFiles(const BackupStore& store, const std::string& fol
 
 // Of all chunks together: documents, bytes, and the sum of their hashes.
 v1::Digest TotalOf(const v1::BackupManifest& manifest);
-void AddDigest(const v1::Digest& digest, v1::Digest* total);
 // 32 hex digits.
 std::string SumText(const v1::Digest& digest);
-
-// Runs work(0) to work(jobs - 1) on up to `threads` threads. Begins no more jobs after an error, and returns the first one.
-absl::Status RunJobs(size_t jobs, size_t threads, const std::function<absl::Status(size_t)>& work);
 
 }  // namespace terrane::tools

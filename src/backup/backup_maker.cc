@@ -7,9 +7,11 @@
 #include <thread>
 #include <utility>
 
+#include "backup/backup_by_shards.h"
 #include "backup/backup_changes.h"
 #include "backup/backup_prune.h"
 #include "backup/backup_writer.h"
+#include "backup/base_recorder.h"
 #include "common/feature_level.h"
 #include "common/plural.h"
 #include "terrane/v1/access.pb.h"
@@ -23,11 +25,27 @@ constexpr std::chrono::milliseconds kBetweenSignsOfLife(1000);
 // Long enough for an election. A shard that is down should not keep the operator waiting for the whole deadline.
 constexpr std::chrono::milliseconds kTimeToFindShards(10'000);
 
-}  // namespace
-
-bool IsPassingBackupError(const absl::Status& status) {
-  return absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status) || absl::IsAborted(status);
+void GiveSignOfLife(client::Client& client, const v1::ArchivedBase& base) {
+  const client::CallOptions call{.deadline = kBetweenSignsOfLife};
+  if (IsWrittenByShards(base)) return GetHistory(client, base.until_time(), 0, call).IgnoreError();
+  v1::ReadChangesRequest request;
+  v1::ReadChangesResponse ignored;
+  request.set_limit(1);
+  request.set_resume_token(base.resume_token());
+  client.Administer(request, &ignored, call).IgnoreError();
 }
+
+// Pieces are of no use once their base is finished, and an interrupted command may have left documents.
+absl::Status RemoveLeftovers(BackupStore& store, uint32_t base, const v1::BackupManifest& copy) {
+  std::set<std::string_view> needed;
+  for (const v1::BackupManifest::File& file : copy.files()) needed.insert(file.name());
+  for (const v1::ShardFile& file : copy.shard_files()) needed.insert(file.name());
+  return RemoveFilesOfBase(store, base, [&needed](std::string_view name) {
+    return name.starts_with(archive::kStemOfDocuments) ? needed.contains(name) : !name.starts_with("piece-");
+  });
+}
+
+}  // namespace
 
 BackupMaker::BackupMaker(client::Client* client, BackupStore* store, BackupWishes wishes, client::CallOptions call,
                          Tell tell, std::function<void(const std::string&)> warn)
@@ -46,6 +64,10 @@ absl::Status BackupMaker::Begin() {
   TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
   if (catalog.settings().contains(kRestoreSetting))
     warn_("a restore into this cluster has not finished, so the backup has only a part of its documents");
+  if (catalog.feature_level() < kVersion02Level && (store_.seal().encrypts() || wishes_.jobs.bytes_per_second > 0)) {
+    return FailedPrecondition(store_.seal().encrypts() ? "an encrypted backup" : "--max-rate", " needs feature level ",
+                              kVersion02Level, "; see terrane upgrade status");
+  }
   bool streams = catalog.feature_level() >= kChangeStreamsLevel;
   if (streams) {
     client::CallOptions first = call_;
@@ -55,7 +77,11 @@ absl::Status BackupMaker::Begin() {
     if (streams) TERRANE_RETURN_IF_ERROR(opened);
   }
   TERRANE_RETURN_IF_ERROR(store_.BeginWriting());
-  if (streams) return archive_.emplace(&store_, catalog.cluster()).Begin();
+  if (streams) {
+    ArchiveWriter& archive = archive_.emplace(&store_, catalog.cluster());
+    jobs_.emplace(&client_, &archive, archive.number(), wishes_.jobs, call_);
+    return archive.Begin();
+  }
   TERRANE_ASSIGN_OR_RETURN(const bool empty, store_.IsEmpty());
   if (empty) return absl::OkStatus();
   return FailedPrecondition(store_.PathOf(""), " is not an empty directory. This cluster has no change streams, so ",
@@ -70,11 +96,14 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
     return made;
   }
   changes_ = 0;
+  const int64_t relayed_before = jobs_->relayed_bytes();
   absl::StatusOr<MadeBackup> extended = ExtendArchive();
   // A collection was resharded while the base was copied, or the cluster has forgotten the changes of that time.
   constexpr int kMostTries = 5;
   for (int tries = 1; tries < kMostTries && absl::IsOutOfRange(extended.status()); ++tries) extended = ExtendArchive();
   TERRANE_RETURN_IF_ERROR(extended.status());
+  for (const std::string& warning : jobs_->TakeWarnings()) warn_(warning);
+  extended->relayed_bytes = jobs_->relayed_bytes() - relayed_before;
   TellCluster(*extended);
   if (wishes_.keep) {
     TERRANE_ASSIGN_OR_RETURN(extended->pruned, PruneArchive(*archive_, *wishes_.keep));
@@ -130,15 +159,12 @@ absl::StatusOr<MadeBackup> BackupMaker::ExtendArchive() {
 
 bool BackupMaker::Pause(std::chrono::milliseconds length, const std::function<bool(std::chrono::milliseconds)>& sleep) {
   const auto end = std::chrono::steady_clock::now() + length;
-  v1::ReadChangesRequest request;
-  request.set_limit(1);
+  std::optional<v1::ArchivedBase> base;
   while (std::chrono::steady_clock::now() + kBetweenSignsOfLife < end) {
     if (!sleep(kBetweenSignsOfLife)) return false;
     // The next backup reports what fails here.
-    if (request.resume_token().empty())
-      request.set_resume_token(archive_->LastBase().value_or(v1::ArchivedBase()).resume_token());
-    v1::ReadChangesResponse ignored;
-    client_.Administer(request, &ignored, {.deadline = kBetweenSignsOfLife}).IgnoreError();
+    if (!base) base = archive_->LastBase().value_or(v1::ArchivedBase());
+    GiveSignOfLife(client_, *base);
   }
   return sleep(std::chrono::ceil<std::chrono::milliseconds>(end - std::chrono::steady_clock::now()));
 }
@@ -153,58 +179,85 @@ absl::Status BackupMaker::ContinueBase(const v1::ArchivedBase& base) {
   return AddChanges(/*tells=*/true);
 }
 
+absl::Status BackupMaker::AddChangesTo(const v1::ArchivedBase& base,
+                                       const std::function<absl::Status(int64_t)>& stored) {
+  return IsWrittenByShards(base) ? ArchiveChangesByShards(client_, *jobs_, *archive_, base, call_, stored)
+                                 : ArchiveStreamedChanges(client_, *archive_, base, call_, stored);
+}
+
 absl::Status BackupMaker::AddChanges(bool tells) {
   TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedBase last, archive_->LastBase());
-  TERRANE_RETURN_IF_ERROR(ArchiveChanges(client_, *archive_, last, call_, [&](int64_t changes) {
+  TERRANE_RETURN_IF_ERROR(AddChangesTo(last, [&](int64_t changes) {
     changes_ += changes;
     return tells ? tell_(StrCat("archiving: ", Plural(changes_, "change"))) : absl::OkStatus();
   }));
   if (last.from_ms() != 0 || !extends_previous_) return absl::OkStatus();
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
   if (archive.bases_size() < 2) return absl::OkStatus();
-  const absl::Status extended = ArchiveChanges(client_, *archive_, archive.bases(archive.bases_size() - 2), call_,
-                                               [](int64_t) { return absl::OkStatus(); });
+  const absl::Status extended =
+      AddChangesTo(archive.bases(archive.bases_size() - 2), [](int64_t) { return absl::OkStatus(); });
   extends_previous_ = !absl::IsOutOfRange(extended);
   return extends_previous_ ? extended : absl::OkStatus();
 }
 
 absl::Status BackupMaker::BeginBase(const v1::BackupArchive& archive) {
+  v1::Catalog catalog;
+  TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
+  const bool by_shards = catalog.feature_level() >= kVersion02Level;
   TERRANE_ASSIGN_OR_RETURN(const v1::ReadChangesResponse opened, OpenChanges(client_, call_));
+  // Then the first catalog has all changes up to this time.
+  if (by_shards)
+    TERRANE_RETURN_IF_ERROR(GetHistory(client_, opened.complete_time(), opened.complete_time(), call_).status());
   const v1::ArchivedBase last = archive.bases().empty() ? v1::ArchivedBase() : *archive.bases().rbegin();
   // An unfinished base is of no use without its changes.
   const bool replaces = !archive.bases().empty() && last.from_ms() == 0;
-  if (replaces) {
-    TERRANE_RETURN_IF_ERROR(RemoveFiles(last, ArchiveFile::kDocuments, last.document_files()));
-    TERRANE_RETURN_IF_ERROR(RemoveFiles(last, ArchiveFile::kPiece, last.pieces()));
-    TERRANE_RETURN_IF_ERROR(RemoveFiles(last, ArchiveFile::kChanges, last.change_files()));
-    TERRANE_RETURN_IF_ERROR(RemoveFiles(last, ArchiveFile::kCatalog, last.catalogs()));
-  }
   TERRANE_RETURN_IF_ERROR(archive_->Change([&](v1::BackupArchive& changed) {
     if (replaces) changed.mutable_bases()->RemoveLast();
     v1::ArchivedBase& base = *changed.add_bases();
     base.set_number(last.number() + (replaces ? 0 : 1));
-    base.set_resume_token(opened.resume_token());
+    by_shards ? base.set_until_time(opened.complete_time()) : base.set_resume_token(opened.resume_token());
   }));
+  if (replaces) TERRANE_RETURN_IF_ERROR(RemoveFilesOfBase(*archive_, last.number(), nullptr));
   // A write from before the stream may still be in a shard's log. Reading the stream waits until it is applied, so the
   // copy cannot miss it.
   return AddChanges(/*tells=*/true);
 }
 
-// The copy may take longer than the cluster keeps its changes.
-absl::StatusOr<v1::BackupManifest> BackupMaker::CopyWhileArchiving(const v1::ArchivedBase& base) {
+absl::Status BackupMaker::KeepPieces(const v1::ArchivedBase& base, const google::protobuf::Message& pieces,
+                                     uint32_t files) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedBase stored, archive_->LastBase());
+  TERRANE_RETURN_IF_ERROR(WriteArchiveFile(store_, base, ArchiveFile::kPiece, stored.pieces() + 1, pieces).status());
+  return archive_->ChangeLastBase([&](v1::ArchivedBase& changed) {
+    changed.set_pieces(stored.pieces() + 1);
+    changed.set_document_files(files);
+  });
+}
+
+absl::StatusOr<v1::BackupManifest> BackupMaker::CopyThroughCommand(const v1::ArchivedBase& base, const Tell& tell) {
   BaseProgress progress{.files = base.document_files()};
   for (uint32_t number = 1; number <= base.pieces(); ++number) {
     TERRANE_RETURN_IF_ERROR(
         ReadArchiveFile(store_, base, ArchiveFile::kPiece, number, &progress.pieces.emplace_back()).status());
   }
-  const KeepPiece keep = [&](const v1::BackupManifest& piece, uint32_t files) -> absl::Status {
-    TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedBase stored, archive_->LastBase());
-    TERRANE_RETURN_IF_ERROR(WriteArchiveFile(store_, base, ArchiveFile::kPiece, stored.pieces() + 1, piece).status());
-    return archive_->ChangeLastBase([&](v1::ArchivedBase& changed) {
-      changed.set_pieces(stored.pieces() + 1);
-      changed.set_document_files(files);
-    });
+  const KeepPiece keep = [&](const v1::BackupManifest& piece, uint32_t files) {
+    return KeepPieces(base, piece, files);
   };
+  return WriteBase(client_, *archive_, FolderOfBase(base), std::move(progress), keep, call_, tell);
+}
+
+absl::StatusOr<v1::BackupManifest> BackupMaker::CopyByShards(const v1::ArchivedBase& base, const Tell& tell) {
+  std::vector<v1::BackupManifest> pieces;
+  for (uint32_t number = 1; number <= base.pieces(); ++number) {
+    v1::ArchivedPieces kept;
+    TERRANE_RETURN_IF_ERROR(ReadArchiveFile(store_, base, ArchiveFile::kPiece, number, &kept).status());
+    pieces.insert(pieces.end(), kept.pieces().begin(), kept.pieces().end());
+  }
+  const auto keep = [&](const v1::ArchivedPieces& more) { return KeepPieces(base, more, 0); };
+  return CopyChunksByShards(client_, *jobs_, base.number(), std::move(pieces), keep, call_, tell);
+}
+
+// The copy may take longer than the cluster keeps its changes.
+absl::StatusOr<v1::BackupManifest> BackupMaker::CopyWhileArchiving(const v1::ArchivedBase& base) {
   std::mutex mutex;
   std::condition_variable wake;
   bool copied = false;
@@ -225,7 +278,7 @@ absl::StatusOr<v1::BackupManifest> BackupMaker::CopyWhileArchiving(const v1::Arc
     return failure.ok() ? tell_(line) : failure;
   };
   absl::StatusOr<v1::BackupManifest> manifest =
-      WriteBase(client_, *archive_, FolderOfBase(base), std::move(progress), keep, call_, tell);
+      IsWrittenByShards(base) ? CopyByShards(base, tell) : CopyThroughCommand(base, tell);
   {
     std::lock_guard lock(mutex);
     copied = true;
@@ -239,30 +292,23 @@ absl::StatusOr<v1::BackupManifest> BackupMaker::FinishBase(const v1::ArchivedBas
   TERRANE_ASSIGN_OR_RETURN(v1::BackupManifest manifest, CopyWhileArchiving(base));
   TERRANE_RETURN_IF_ERROR(AddChanges(/*tells=*/true));
   const v1::Digest total = TotalOf(manifest);
-  v1::ArchivedBase unfinished;
+  uint32_t crc = 0;
+  if (IsWrittenByShards(base)) {
+    TERRANE_ASSIGN_OR_RETURN(crc, WriteArchiveFile(*archive_, base, ArchiveFile::kCopy, 1, manifest));
+  }
   TERRANE_RETURN_IF_ERROR(archive_->ChangeLastBase([&](v1::ArchivedBase& changed) {
-    unfinished = changed;
+    changed.set_copy_crc32c(crc);
+    for (const v1::ShardFile& file : manifest.shard_files())
+      changed.set_stored_bytes(changed.stored_bytes() + file.stored_bytes());
     changed.set_from_ms(changed.until_ms());
     changed.set_documents(total.count());
     changed.set_bytes(total.bytes());
     changed.clear_pieces();
     changed.clear_document_files();
   }));
-  absl::Status removed = RemoveFiles(base, ArchiveFile::kDocuments, unfinished.document_files(), manifest);
-  if (removed.ok()) removed = RemoveFiles(base, ArchiveFile::kPiece, unfinished.pieces());
+  const absl::Status removed = RemoveLeftovers(*archive_, base.number(), manifest);
   if (!removed.ok()) warn_(StrCat("the backup is complete, but has files that it does not need: ", MessageOf(removed)));
   return manifest;
-}
-
-absl::Status BackupMaker::RemoveFiles(const v1::ArchivedBase& base, ArchiveFile kind, uint32_t count,
-                                      const v1::BackupManifest& except) {
-  std::set<std::string> needed;
-  for (const v1::BackupManifest::File& file : except.files()) needed.insert(file.name());
-  for (uint32_t number = 1; number <= count; ++number) {
-    const std::string name = ArchiveFileName(kind, number);
-    if (!needed.contains(name)) TERRANE_RETURN_IF_ERROR(archive_->Remove(FolderOfBase(base) + name));
-  }
-  return absl::OkStatus();
 }
 
 }  // namespace terrane::tools

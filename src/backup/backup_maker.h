@@ -11,6 +11,7 @@
 #include "backup/backup_archive.h"
 #include "backup/backup_archive_writer.h"
 #include "backup/backup_folder.h"
+#include "backup/shard_jobs.h"
 #include "client/client.h"
 
 namespace terrane::tools {
@@ -20,6 +21,7 @@ struct MadeBackup {
   std::optional<v1::ArchivedBase> base;    // unset: the copy is a backup of format 1
   int64_t changes = 0;                     // that were added
   std::vector<v1::ArchivedBase> pruned;
+  int64_t relayed_bytes = 0;  // see ShardJobs
 };
 
 struct BackupWishes {
@@ -27,6 +29,7 @@ struct BackupWishes {
   bool new_base = false;
   // Set: a base is renewed when it is so old, and removed when no moment within this time needs it.
   std::optional<std::chrono::milliseconds> keep;
+  JobWishes jobs;
 };
 
 // Not thread-safe; calls block.
@@ -53,12 +56,14 @@ class BackupMaker {
   absl::Status ContinueBase(const v1::ArchivedBase& base);
   bool WantsNewBase(const v1::ArchivedBase& last) const;
   absl::Status AddChanges(bool tells);
+  absl::Status AddChangesTo(const v1::ArchivedBase& base, const std::function<absl::Status(int64_t)>& stored);
   absl::Status BeginBase(const v1::BackupArchive& archive);
+  absl::StatusOr<v1::BackupManifest> CopyThroughCommand(const v1::ArchivedBase& base, const Tell& tell);
+  absl::StatusOr<v1::BackupManifest> CopyByShards(const v1::ArchivedBase& base, const Tell& tell);
+  absl::Status KeepPieces(const v1::ArchivedBase& base, const google::protobuf::Message& pieces, uint32_t files);
   absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);
   absl::StatusOr<v1::BackupManifest> FinishBase(const v1::ArchivedBase& base);
   void TellCluster(const MadeBackup& made);
-  absl::Status RemoveFiles(const v1::ArchivedBase& base, ArchiveFile kind, uint32_t count,
-                           const v1::BackupManifest& except = {});
 
   client::Client& client_;
   BackupStore& store_;
@@ -67,12 +72,10 @@ class BackupMaker {
   const Tell tell_;
   const std::function<void(const std::string&)> warn_;
   std::optional<ArchiveWriter> archive_;
+  std::optional<ShardJobs> jobs_;  // with archive_
   bool has_checked_files_ = false;
   bool extends_previous_ = true;  // while a base is copied, so that the two leave no gap
   int64_t changes_ = 0;           // of this Make
 };
-
-// Whether a later attempt may succeed without the operator's help.
-bool IsPassingBackupError(const absl::Status& status);
 
 }  // namespace terrane::tools

@@ -102,19 +102,21 @@ std::vector<v1::Chunk> ChunksToRead(const v1::Catalog& catalog, std::vector<v1::
 
 v1::BackupManifest JoinPieces(v1::Catalog catalog, const std::vector<v1::BackupManifest>& pieces) {
   v1::BackupManifest manifest;
-  std::map<ChunkStart, std::pair<const v1::Chunk*, const v1::Digest*>> sorted;
+  std::map<ChunkStart, std::pair<const v1::BackupManifest*, int>> sorted;
   for (const v1::BackupManifest& piece : pieces) {
     manifest.mutable_files()->MergeFrom(piece.files());
-    for (int i = 0; i < piece.digests_size(); ++i)
-      sorted[StartOfChunk(piece.catalog().chunks(i))] = {&piece.catalog().chunks(i), &piece.digests(i)};
+    for (int i = 0; i < piece.digests_size(); ++i) sorted[StartOfChunk(piece.catalog().chunks(i))] = {&piece, i};
   }
   catalog.clear_chunks();
   std::set<std::string> shards(catalog.shards().begin(), catalog.shards().end());
   for (const auto& [start, entry] : sorted) {
-    *catalog.add_chunks() = *entry.first;
-    *manifest.add_digests() = *entry.second;
+    const auto [piece, i] = entry;
+    const v1::Chunk& chunk = *catalog.add_chunks() = piece->catalog().chunks(i);
+    *manifest.add_digests() = piece->digests(i);
+    if (i < piece->times_size()) manifest.add_times(piece->times(i));
+    if (i == 0) manifest.mutable_shard_files()->MergeFrom(piece->shard_files());
     // The shard may have been removed since.
-    if (shards.insert(entry.first->shard()).second) catalog.add_shards(entry.first->shard());
+    if (shards.insert(chunk.shard()).second) catalog.add_shards(chunk.shard());
   }
   *manifest.mutable_catalog() = std::move(catalog);
   return manifest;

@@ -7,19 +7,20 @@
 #include "common/status.h"
 
 namespace terrane::tools {
-namespace {
 
-std::string FolderOfNumber(uint32_t number) {
-  v1::ArchivedBase base;
-  base.set_number(number);
-  return FolderOfBase(base);
-}
+using archive::FolderOfNumber;
 
-absl::Status RemoveFolder(BackupStore& store, const std::string& folder) {
-  constexpr size_t kRemovalsAtOnce = 8;
+absl::Status RemoveFilesOfBase(BackupStore& store, uint32_t base,
+                               const std::function<bool(std::string_view)>& is_needed) {
+  constexpr size_t kRemovalsAtOnce = 16;
+  const std::string folder = FolderOfNumber(base);
   for (std::vector<std::string> before;;) {
-    TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> names, store.List(folder));
-    if (names.empty()) return store.Remove(folder);
+    TERRANE_ASSIGN_OR_RETURN(const BackupStore::Sizes all, store.List(folder));
+    std::vector<std::string> names;
+    for (const auto& [name, size] : all) {
+      if (!is_needed || !is_needed(std::string_view(name).substr(folder.size()))) names.push_back(name);
+    }
+    if (names.empty()) return all.empty() ? store.Remove(folder) : absl::OkStatus();
     if (names == before)
       return FailedPrecondition("cannot remove ", store.PathOf(names.front()), ": the store keeps it");
     TERRANE_RETURN_IF_ERROR(
@@ -27,8 +28,6 @@ absl::Status RemoveFolder(BackupStore& store, const std::string& folder) {
     before = std::move(names);
   }
 }
-
-}  // namespace
 
 std::vector<v1::ArchivedBase> OutdatedBases(const v1::BackupArchive& archive, std::chrono::milliseconds keep) {
   std::vector<v1::ArchivedBase> bases(archive.bases().begin(), archive.bases().end());
@@ -54,11 +53,11 @@ absl::StatusOr<std::vector<v1::ArchivedBase>> PruneArchive(ArchiveWriter& archiv
   // The oldest folder goes first, so those that an earlier call has left end just before the first base.
   uint32_t number = before.bases(0).number();
   for (; number > 1; --number) {
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> left, archive.List(FolderOfNumber(number - 1)));
+    TERRANE_ASSIGN_OR_RETURN(const BackupStore::Sizes left, archive.List(FolderOfNumber(number - 1)));
     if (left.empty()) break;
   }
   for (; number < before.bases(count).number(); ++number)
-    TERRANE_RETURN_IF_ERROR(RemoveFolder(archive, FolderOfNumber(number)));
+    TERRANE_RETURN_IF_ERROR(RemoveFilesOfBase(archive, number, nullptr));
   return outdated;
 }
 

@@ -123,7 +123,7 @@ class BackupWriter {
 
   std::string NameOfNextFile(uint32_t collection, const OpenPiece& open) {
     std::lock_guard lock(mutex_);
-    if (keep_) return ArchiveFileName(ArchiveFile::kDocuments, ++progress_.files);
+    if (keep_) return ArchiveFileName({}, ArchiveFile::kDocuments, ++progress_.files);
     // Names of collections and shards need not be names of files.
     const int before = open.piece.files_size();
     return written_.emplace_back(StrCat("collection-", collection, "-shard-", open.shard + 1,

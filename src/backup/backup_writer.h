@@ -1,4 +1,5 @@
-// Copies the documents of a cluster into a store while it serves. `call` is for the short calls.
+// Copies the documents of a cluster through this process into a store, in the formats 1 and 2. Clusters below feature level 20
+// need that. `call` is for the short calls.
 #pragma once
 
 #include <cstdint>

@@ -72,6 +72,31 @@ void GuessCollection(const std::string& key, v1::Collection* collection) {
 
 }  // namespace
 
+v1::ArchivedCatalog ExactCatalog(v1::ArchivedCatalog before, const std::vector<v1::CatalogChange>& changes,
+                                 const std::vector<const v1::Catalog*>& others) {
+  const v1::Catalog read = before.catalog();
+  std::map<uint32_t, const v1::Collection*> collections;
+  for (const v1::Collection& collection : read.collections()) collections[collection.id()] = &collection;
+  // Those that `before` has seen do no harm, because the later ones follow.
+  for (const v1::CatalogChange& change : changes) collections[change.collection().id()] = &change.collection();
+  CatalogEntries entries;
+  AddCatalogEntries(read, &entries);
+  for (const v1::Catalog* other : others) AddCatalogEntries(*other, &entries);
+  v1::Catalog& catalog = *before.mutable_catalog();
+  catalog.clear_collections();
+  catalog.clear_chunks();
+  for (const auto& [id, collection] : collections) {
+    if (collection->state() != v1::Collection::READY) continue;
+    *catalog.add_collections() = *collection;
+    for (const v1::Chunk* chunk : entries[id].chunks) *catalog.add_chunks() = *chunk;
+    if (!entries[id].chunks.empty()) continue;
+    v1::Chunk& whole = *catalog.add_chunks();
+    whole.set_collection_id(id);
+    whole.mutable_range()->set_unbounded(true);
+  }
+  return before;
+}
+
 CatalogAtMoment::CatalogAtMoment(v1::ArchivedCatalog before) : before_(std::move(before)) {
   for (const v1::Collection& collection : before_.catalog().collections()) {
     collections_[collection.id()].name = collection.name();

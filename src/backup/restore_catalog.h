@@ -1,7 +1,6 @@
 // Works out the catalog of a moment. Pure.
 //
-// An archive has the catalogs that backups have read, and the changes in between. Changes tell when a collection was first
-// written, renamed and dropped. They tell nothing about its shard key and indexes.
+// An archive has the catalogs that backups have read, and the changes in between.
 #pragma once
 
 #include <cstdint>
@@ -14,6 +13,13 @@
 
 namespace terrane::tools {
 
+// For format 3, which has each change of a collection. `before` is the last catalog that was read up to the moment, and
+// `changes` are all of the base up to the moment. A newer collection gets its chunks from the first of `others` that has it.
+v1::ArchivedCatalog ExactCatalog(v1::ArchivedCatalog before, const std::vector<v1::CatalogChange>& changes,
+                                 const std::vector<const v1::Catalog*>& others);
+
+// For format 2. Its changes tell when a collection was first written, renamed and dropped, but nothing about its shard key and
+// indexes.
 class CatalogAtMoment {
  public:
   // `before`: the last catalog that was read up to the moment.

@@ -37,6 +37,19 @@ std::string RestoredPart::NewNameOf(const std::string& collection) const {
   return as.empty() ? collection : as + collection.substr(only.size());
 }
 
+DropsOfPart DropsOfPart::Of(const RestoredPart& part, const std::vector<v1::CatalogChange>& changes) {
+  DropsOfPart drops;
+  for (const v1::CatalogChange& change : changes) {
+    if (change.collection().state() == v1::Collection::READY) continue;
+    v1::ArchivedChange drop;
+    drop.set_kind(v1::ArchivedChange::DROP);
+    drop.set_time(change.hybrid_time());
+    drop.set_collection(change.collection().name());
+    drops.Apply(part, drop);
+  }
+  return drops;
+}
+
 void DropsOfPart::Apply(const RestoredPart& part, const v1::ArchivedChange& change) {
   constexpr int64_t kLongestPauseInSeriesMs = 10'000;
   if (part.only.empty() || change.kind() != v1::ArchivedChange::DROP || !part.Has(change.collection())) return;

@@ -25,6 +25,7 @@ struct RestoredPart {
 // Finds out when the part was dropped.
 class DropsOfPart {
  public:
+  static DropsOfPart Of(const RestoredPart& part, const std::vector<v1::CatalogChange>& changes);
   void Apply(const RestoredPart& part, const v1::ArchivedChange& change);
   // Empty if it was not.
   std::string Advice(const RestoredPart& part) const;

@@ -2,6 +2,7 @@
 
 #include <charconv>
 #include <map>
+#include <mutex>
 #include <set>
 #include <utility>
 
@@ -10,12 +11,14 @@
 #include "common/plural.h"
 #include "common/status.h"
 #include "common/suggest.h"
+#include "common/units.h"
 
 namespace terrane::tools {
 namespace {
 
 // The first one may have been read before the moment, although its time is later.
 constexpr uint32_t kCatalogsAfterMoment = 2;
+constexpr size_t kFilesCheckedAtOnce = 8;
 
 absl::StatusOr<v1::ArchivedCatalog> ReadSavedCatalog(const BackupStore& store, const v1::ArchivedBase& base,
                                                      uint32_t number) {
@@ -46,10 +49,14 @@ v1::BackupManifest CopyOfCollections(const v1::BackupManifest& copy, const v1::C
   for (const v1::BackupManifest::File& file : copy.files()) {
     if (ids.contains(file.collection_id())) *rest.add_files() = file;
   }
+  for (const v1::ShardFile& file : copy.shard_files()) {
+    if (file.collections_size() == 1 && ids.contains(file.collections(0))) *rest.add_shard_files() = file;
+  }
   for (int i = 0; i < copy.digests_size(); ++i) {
     if (!ids.contains(copy.catalog().chunks(i).collection_id())) continue;
     *rest.mutable_catalog()->add_chunks() = copy.catalog().chunks(i);
     *rest.add_digests() = copy.digests(i);
+    if (i < copy.times_size()) rest.add_times(copy.times(i));
   }
   return rest;
 }
@@ -83,21 +90,102 @@ absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const Resto
   return plan;
 }
 
-// `everything`: also checks the files that this moment does not need.
-absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
-                                       const RestoredPart& part, bool everything, const Tell& tell) {
-  RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
-  const uint64_t time = EndOfMoment(moment_ms);
-  TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(store, plan.folder));
-  TERRANE_ASSIGN_OR_RETURN(const uint32_t last, LastCatalogUpTo(store, base, time));
-  TERRANE_ASSIGN_OR_RETURN(v1::ArchivedCatalog before, ReadSavedCatalog(store, base, last));
+// What a base has about a moment, apart from its changes.
+struct SavedAround {
+  v1::BackupManifest copy;
+  v1::ArchivedCatalog before;
   std::vector<v1::ArchivedCatalog> later;
-  for (uint32_t number = last + 1; number <= base.catalogs() && later.size() < kCatalogsAfterMoment; ++number) {
-    TERRANE_ASSIGN_OR_RETURN(later.emplace_back(), ReadSavedCatalog(store, base, number));
+};
+
+// `everything`, here and below: also checks the files that this moment does not need.
+absl::StatusOr<SavedAround> ReadAround(const BackupStore& store, const v1::ArchivedBase& base, uint64_t time,
+                                       bool everything) {
+  SavedAround saved;
+  TERRANE_ASSIGN_OR_RETURN(saved.copy, ReadCopy(store, base));
+  TERRANE_ASSIGN_OR_RETURN(const uint32_t last, LastCatalogUpTo(store, base, time));
+  TERRANE_ASSIGN_OR_RETURN(saved.before, ReadSavedCatalog(store, base, last));
+  for (uint32_t number = last + 1; number <= base.catalogs() && saved.later.size() < kCatalogsAfterMoment; ++number) {
+    TERRANE_ASSIGN_OR_RETURN(saved.later.emplace_back(), ReadSavedCatalog(store, base, number));
   }
   for (uint32_t number = 1; everything && number <= base.catalogs(); ++number)
     TERRANE_RETURN_IF_ERROR(ReadSavedCatalog(store, base, number).status());
-  CatalogAtMoment catalog(std::move(before));
+  return saved;
+}
+
+// The chunks come by collection and key.
+void AddKeyMark(const v1::Chunk& chunk, uint64_t value, google::protobuf::RepeatedPtrField<v1::KeyMark>* marks) {
+  if (!marks->empty() && marks->rbegin()->collection_id() == chunk.collection_id() && marks->rbegin()->value() == value)
+    return;
+  v1::KeyMark& mark = *marks->Add();
+  mark.set_collection_id(chunk.collection_id());
+  mark.set_key(chunk.range().min());
+  mark.set_value(value);
+}
+
+// Checks the plan's change files and those of `copy`, and works out the proofs.
+absl::Status CheckAndSum(const v1::BackupManifest& copy, const CheckFiles& check, const Tell& tell, RestorePlan* plan) {
+  v1::CheckFilesRequest request;
+  *request.mutable_document_files() = copy.shard_files();
+  request.mutable_change_files()->Add(plan->change_files.begin(), plan->change_files.end());
+  request.set_until(EndOfMoment(plan->moment_ms));
+  std::map<std::string, uint64_t> groups;
+  for (const v1::Chunk& chunk : plan->catalog.catalog().chunks())
+    AddKeyMark(chunk, groups.try_emplace(chunk.shard(), groups.size()).first->second, request.mutable_groups());
+  plan->groups.assign(request.groups().begin(), request.groups().end());
+  for (int i = 0; i < plan->copy.digests_size(); ++i) {
+    const v1::Chunk& chunk = plan->copy.catalog().chunks(i);
+    AddKeyMark(chunk, plan->copy.times(i), request.mutable_copied());
+    AddDigest(plan->copy.digests(i), &plan->proofs[chunk.collection_id()]);
+  }
+  std::mutex mutex;
+  int64_t bytes = 0;
+  const auto checked = [&](int64_t more) {
+    const std::lock_guard lock(mutex);
+    return tell(StrCat("checking the files: ", FormatBytes(bytes += more)));
+  };
+  TERRANE_ASSIGN_OR_RETURN(plan->checked, check(plan->base->number(), std::move(request), checked));
+  for (const auto& [id, sum] : plan->checked.collections()) {
+    plan->changes += sum.changes();
+    AddDigest(sum.difference(), &plan->proofs[id]);
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
+                                           const RestoredPart& part, bool everything, const CheckFiles& check,
+                                           const Tell& tell) {
+  RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
+  TERRANE_ASSIGN_OR_RETURN(SavedAround saved, ReadAround(store, base, EndOfMoment(moment_ms), everything));
+  std::vector<v1::CatalogChange> changes;
+  TERRANE_RETURN_IF_ERROR(
+      ReadArchivedChanges(store, base, EndOfMoment(moment_ms), [&](const v1::ArchivedChanges& file) {
+        changes.insert(changes.end(), file.catalog().begin(), file.catalog().end());
+        plan.change_files.insert(plan.change_files.end(), file.shard_files().begin(), file.shard_files().end());
+        return tell("reading the list of files");
+      }));
+  std::vector<const v1::Catalog*> others = {&saved.copy.catalog()};
+  for (const v1::ArchivedCatalog& later : saved.later) others.push_back(&later.catalog());
+  plan.catalog = ExactCatalog(std::move(saved.before), changes, others);
+  TERRANE_RETURN_IF_ERROR(NarrowToPart(part, DropsOfPart::Of(part, changes).Advice(part), &plan));
+  plan.copy = CopyOfCollections(saved.copy, plan.catalog.catalog());
+  std::set<uint32_t> ids;
+  for (const v1::Collection& collection : plan.catalog.catalog().collections()) ids.insert(collection.id());
+  std::erase_if(plan.change_files, [&](const v1::ShardFile& file) {
+    return !everything && std::ranges::none_of(file.collections(), [&ids](uint32_t id) { return ids.contains(id); });
+  });
+  TERRANE_RETURN_IF_ERROR(CheckAndSum(everything ? saved.copy : plan.copy, check, tell, &plan));
+  return plan;
+}
+
+absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
+                                       const RestoredPart& part, bool everything, const CheckFiles& check,
+                                       const Tell& tell) {
+  if (IsWrittenByShards(base)) return PlanShardFiles(store, base, moment_ms, part, everything, check, tell);
+  RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
+  const uint64_t time = EndOfMoment(moment_ms);
+  TERRANE_ASSIGN_OR_RETURN(SavedAround saved, ReadAround(store, base, time, everything));
+  const v1::BackupManifest& copy = saved.copy;
+  CatalogAtMoment catalog(std::move(saved.before));
   DropsOfPart drops;
   std::map<uint32_t, int64_t> changes;  // by collection
   const auto take = [&](const v1::ArchivedChanges& file) {
@@ -111,7 +199,7 @@ absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::Archi
     return tell(StrCat("checking the files: ", Plural(plan.changes, "change")));
   };
   TERRANE_RETURN_IF_ERROR(ReadArchivedChanges(store, base, everything ? UINT64_MAX : time, take));
-  plan.catalog = catalog.Finish(later, &plan.warnings);
+  plan.catalog = catalog.Finish(saved.later, &plan.warnings);
   TERRANE_RETURN_IF_ERROR(NarrowToPart(part, drops.Advice(part), &plan));
   if (!part.only.empty()) {
     plan.changes = 0;
@@ -135,12 +223,19 @@ absl::StatusOr<std::vector<v1::ArchivedBase>> FinishedBases(const BackupStore& s
 
 }  // namespace
 
+v1::Digest RestorePlan::Proof() const {
+  v1::Digest total;
+  for (const auto& [id, digest] : proofs) AddDigest(digest, &total);
+  return total;
+}
+
 std::string RestorePlan::Mark() const {
   return StrCat(catalog.catalog().cluster(), "-", moment_ms);
 }
 
 absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
-                                        const std::string& mark, const RestoredPart& part, const Tell& tell) {
+                                        const std::string& mark, const RestoredPart& part, const CheckFiles& check,
+                                        const Tell& tell) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
   if (archive.format() == kSingleCopyFormat) {
     if (!moment_ms) return PlanSingleCopy(store, part, tell);
@@ -153,7 +248,7 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
     std::from_chars(mark.data() + archive.cluster().size() + 1, mark.data() + mark.size(), moment);
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (base->from_ms() <= moment && moment <= base->until_ms())
-      return PlanMoment(store, *base, moment, part, false, tell);
+      return PlanMoment(store, *base, moment, part, false, check, tell);
   }
   std::string covered;
   for (const v1::ArchivedBase& base : bases)
@@ -165,9 +260,13 @@ absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Te
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
   if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, {}, tell);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
+  const CheckFiles check = [&store](uint32_t base, const v1::CheckFilesRequest& request, const auto& checked) {
+    archive::StoredShardFiles files(&store, base);
+    return archive::CheckShardFiles(files, request, kFilesCheckedAtOnce, checked);
+  };
   RestorePlan plan;
   for (const v1::ArchivedBase& base : bases) {
-    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, tell));
+    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, check, tell));
   }
   return plan;
 }

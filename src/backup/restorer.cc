@@ -7,12 +7,14 @@
 
 #include "absl/strings/str_join.h"
 #include "backup/backup_archive.h"
+#include "backup/restore_by_shards.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
 #include "backup/restore_names.h"
 #include "client/index_builds.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
+#include "common/feature_level.h"
 #include "common/plural.h"
 #include "common/request_settings.h"
 #include "common/units.h"
@@ -36,13 +38,21 @@ std::string UnfinishedRestoreOf(const v1::Catalog& catalog) {
   return mark == catalog.settings().end() ? "" : mark->second;
 }
 
+absl::Status CheckCanTake(const v1::Catalog& present, uint32_t feature_level) {
+  if (present.shards().empty()) return FailedPrecondition("the cluster has no shard");
+  if (present.feature_level() >= feature_level) return absl::OkStatus();
+  return FailedPrecondition("the backup has feature level ", feature_level, ", and the cluster has ",
+                            present.feature_level(), "; see terrane upgrade status");
+}
+
 class Restorer {
  public:
   // `present`: the catalog of the cluster, before this restore.
-  Restorer(client::Client* client, const BackupStore* store, RestorePlan* plan, v1::Catalog present,
+  Restorer(client::Client* client, const BackupStore* store, ShardJobs* jobs, RestorePlan* plan, v1::Catalog present,
            const RestoreLayout::TagsOfShards& shards, const RestoreSettings* settings, const Tell* tell)
       : client_(*client),
         store_(*store),
+        jobs_(*jobs),
         plan_(*plan),
         present_(std::move(present)),
         settings_(*settings),
@@ -60,10 +70,14 @@ class Restorer {
     if (stage.empty()) {
       TERRANE_RETURN_IF_ERROR(layout_.status());
       TERRANE_RETURN_IF_ERROR(Enter(""));
-      for (const v1::Collection& collection : catalog().collections())
-        TERRANE_RETURN_IF_ERROR(Annotate(RestoreDocuments(collection), collection.name()));
+      for (const v1::Collection& collection : catalog().collections()) {
+        TERRANE_RETURN_IF_ERROR(Annotate(CreateOfItsKind(collection), collection.name()));
+        if (!plan_.IsWrittenByShards())
+          TERRANE_RETURN_IF_ERROR(Annotate(InsertDocuments(collection), collection.name()));
+      }
+      if (plan_.IsWrittenByShards()) TERRANE_RETURN_IF_ERROR(LoadAndProve());
     }
-    if (plan_.changes > 0 && stage != kAtIndexes) {
+    if (!plan_.IsWrittenByShards() && plan_.changes > 0 && stage != kAtIndexes) {
       TERRANE_RETURN_IF_ERROR(Enter(kAtChanges));
       TERRANE_RETURN_IF_ERROR(ApplyChanges());
       TERRANE_RETURN_IF_ERROR(Enter(kAtIndexes));
@@ -107,7 +121,7 @@ class Restorer {
       if (name == kWriteLocksSetting) continue;
       // These describe the machines of the other cluster.
       if (name != kRestoreSetting && name != kSettingOfCopies && name != kCertificatesSetting &&
-          !name.starts_with("nodes."))
+          !name.starts_with("nodes.") && !name.starts_with("regions."))
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
@@ -134,11 +148,7 @@ class Restorer {
 
   // Returns the stage to continue with.
   absl::StatusOr<std::string> CheckTarget() const {
-    if (present_.shards().empty()) return FailedPrecondition("the cluster has no shard");
-    if (present_.feature_level() < catalog().feature_level()) {
-      return FailedPrecondition("the backup has feature level ", catalog().feature_level(), ", and the cluster has ",
-                                present_.feature_level(), "; see terrane upgrade status");
-    }
+    TERRANE_RETURN_IF_ERROR(CheckCanTake(present_, catalog().feature_level()));
     if (existing_.empty()) return "";
     const std::string mark = UnfinishedRestoreOf(present_);
     const bool begun = mark == plan_.Mark() || mark == plan_.Mark() + kAtChanges || mark == plan_.Mark() + kAtIndexes;
@@ -201,10 +211,24 @@ class Restorer {
     return exists ? absl::OkStatus() : client_.Administer(request, &response, settings_.call);
   }
 
-  absl::Status RestoreDocuments(const v1::Collection& collection) {
+  absl::Status CreateOfItsKind(const v1::Collection& collection) {
     TERRANE_RETURN_IF_ERROR(Create(collection));
-    if (document::HasKind(collection.options()))
-      TERRANE_RETURN_IF_ERROR(Configure(collection.name(), document::KindOf(collection.options()), /*create=*/false));
+    if (!document::HasKind(collection.options())) return absl::OkStatus();
+    return Configure(collection.name(), document::KindOf(collection.options()), /*create=*/false);
+  }
+
+  absl::Status LoadAndProve() {
+    // A cluster that is in use has backups and change streams, which must see the documents.
+    TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, /*as_writes=*/!IsWhole(), settings_.call, tell_));
+    for (const v1::Collection& collection : catalog().collections()) {
+      if (collection.options().has_view_on()) continue;
+      const auto compare = [&](bool*) { return Compare(collection, plan_.proofs[collection.id()]); };
+      TERRANE_RETURN_IF_ERROR(Annotate(jobs_.Repeat(compare), collection.name()));
+    }
+    return Enter(kAtIndexes);
+  }
+
+  absl::Status InsertDocuments(const v1::Collection& collection) {
     const bool is_capped = collection.options().has_capped_bytes();
     const auto files = [&] {
       std::vector<BackupFileReader> readers;
@@ -220,14 +244,14 @@ class Restorer {
         }));
     if (collection.options().has_view_on()) return absl::OkStatus();
     if (is_capped) return CompareInOrder(client_, collection.name(), files());
-    // A shard may answer a write before it has applied it, and its digests lag behind until then. A count waits for
-    // those writes on every shard of the collection.
-    TERRANE_RETURN_IF_ERROR(client_.Count(collection.name(), "", settings_.call).status());
-    return Compare(collection);
+    return Compare(collection, saved_[collection.id()].digest);
   }
 
   // Chunks may have been split or merged since the copy, but the sum of their digests stays.
-  absl::Status Compare(const v1::Collection& collection) {
+  absl::Status Compare(const v1::Collection& collection, const v1::Digest& was) {
+    // A shard may answer a write before it has applied it, and its digests lag behind until then. A count waits for
+    // those writes on every shard of the collection.
+    TERRANE_RETURN_IF_ERROR(client_.Count(collection.name(), "", settings_.call).status());
     TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse restored,
                              client_.ListChunks(collection.name(), settings_.call));
     v1::Digest is;
@@ -235,11 +259,15 @@ class Restorer {
       if (!chunk.has_digest()) return Unavailable("shard ", chunk.chunk().shard(), " does not answer");
       AddDigest(chunk.digest().documents(), &is);
     }
-    const v1::Digest& was = saved_[collection.id()].digest;
     if (is.SerializeAsString() == was.SerializeAsString()) return absl::OkStatus();
-    return DataLoss("it has ", FormatCount(is.count()), " documents with the digest ", SumText(is),
-                    ", and the backup has ", FormatCount(was.count()), " with ", SumText(was),
-                    ". An application or a TTL index may have changed it. ",
+    const std::string differs = StrCat(" has ", FormatCount(is.count()), " documents with the digest ", SumText(is),
+                                       ", and the backup has ", FormatCount(was.count()), " with ", SumText(was));
+    if (settings_.without_proof) {
+      plan_.warnings.push_back(collection.name() + differs);
+      plan_.is_proven = false;
+      return absl::OkStatus();
+    }
+    return DataLoss("it", differs, ". An application or a TTL index may have changed it. ",
                     IsWhole() ? "Drop the collection, and repeat the command with --resume" : "Repeat the command");
   }
 
@@ -375,6 +403,7 @@ class Restorer {
 
   client::Client& client_;
   const BackupStore& store_;
+  ShardJobs& jobs_;
   RestorePlan& plan_;
   const v1::Catalog present_;
   const RestoreSettings& settings_;
@@ -420,7 +449,18 @@ void WarnOfExpiry(RestorePlan* plan) {
   }
 }
 
-absl::Status RestorePart(client::Client& client, const BackupStore& store, v1::Catalog present,
+absl::StatusOr<v1::CheckedFiles> CheckByShards(client::Client& client, ShardJobs& jobs, const client::CallOptions& call,
+                                               uint32_t base, v1::CheckFilesRequest request,
+                                               const std::function<absl::Status(int64_t)>& checked) {
+  v1::Catalog present;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, call));
+  TERRANE_RETURN_IF_ERROR(CheckCanTake(present, kVersion02Level));
+  TERRANE_ASSIGN_OR_RETURN(const v1::ListShardsResponse list, client.ListShards(call));
+  const auto& shards = list.take_chunks().empty() ? present.shards() : list.take_chunks();
+  return jobs.Check({shards.begin(), shards.end()}, base, std::move(request), checked);
+}
+
+absl::Status RestorePart(client::Client& client, const BackupStore& store, ShardJobs& jobs, v1::Catalog present,
                          const RestoreLayout::TagsOfShards& shards, const RestoreSettings& settings, const Tell& tell,
                          RestorePlan* plan) {
   FitZonesToShards(shards, plan);
@@ -430,7 +470,8 @@ absl::Status RestorePart(client::Client& client, const BackupStore& store, v1::C
   TERRANE_RETURN_IF_ERROR(names.Begin(present, plan->catalog.mutable_catalog()));
   present.clear_collections();
   const Tell tell_names = [&](const std::string& line) { return tell(names.InText(line)); };
-  absl::Status status = Restorer(&client, &store, plan, std::move(present), shards, &settings, &tell_names).Run();
+  absl::Status status =
+      Restorer(&client, &store, &jobs, plan, std::move(present), shards, &settings, &tell_names).Run();
   if (status.ok()) status = names.Finish(plan->catalog.mutable_catalog());
   if (!status.ok()) names.GiveUp();
   for (std::string& warning : plan->warnings) warning = names.InText(warning);
@@ -439,7 +480,7 @@ absl::Status RestorePart(client::Client& client, const BackupStore& store, v1::C
 
 }  // namespace
 
-absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& store, const RestoreSettings& settings,
+absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, const RestoreSettings& settings,
                                     const Tell& tell) {
   const RestoredPart& part = settings.part;
   TERRANE_RETURN_IF_ERROR(part.Check());
@@ -448,13 +489,16 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& s
                                ? "--replace needs --only"
                                : "--resume is for a whole backup; with --only, repeat the command");
   v1::Catalog present;
-  if (!settings.moment_ms) {
-    // A place without a backup is reported before a cluster that does not answer.
-    TERRANE_RETURN_IF_ERROR(ReadArchive(store).status());
-    TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
-  }
+  // A place without a backup is reported before a cluster that does not answer.
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
+  if (!settings.moment_ms) TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, settings.call));
+  ShardJobs jobs(&client, &store, archive.writer(), settings.jobs, settings.call);
+  const CheckFiles check = std::bind_front(&CheckByShards, std::ref(client), std::ref(jobs), std::cref(settings.call));
   const std::string mark = present.collections().empty() || !part.only.empty() ? "" : UnfinishedRestoreOf(present);
-  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, part, tell));
+  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, part, check, tell));
+  if (settings.jobs.bytes_per_second > 0 && !plan.IsWrittenByShards())
+    return InvalidArgument(
+        "--max-rate: an older version has made this backup, and the command inserts its documents itself");
   for (v1::Collection& collection : *plan.catalog.mutable_catalog()->mutable_collections())
     collection.set_name(part.NewNameOf(collection.name()));
   if (settings.hold_expiry) HoldExpiry(plan.catalog.mutable_catalog(), &plan.warnings);
@@ -467,9 +511,11 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, const BackupStore& s
     if (list.take_chunks().empty() || std::ranges::count(list.take_chunks(), shard.name()) > 0)
       shards[shard.name()].insert(shard.tags().begin(), shard.tags().end());
   }
-  TERRANE_RETURN_IF_ERROR(part.only.empty()
-                              ? Restorer(&client, &store, &plan, std::move(present), shards, &settings, &tell).Run()
-                              : RestorePart(client, store, std::move(present), shards, settings, tell, &plan));
+  TERRANE_RETURN_IF_ERROR(
+      part.only.empty() ? Restorer(&client, &store, &jobs, &plan, std::move(present), shards, &settings, &tell).Run()
+                        : RestorePart(client, store, jobs, std::move(present), shards, settings, tell, &plan));
+  for (std::string& warning : jobs.TakeWarnings()) plan.warnings.push_back(std::move(warning));
+  plan.relayed_bytes = jobs.relayed_bytes();
   return plan;
 }
 

@@ -10,6 +10,8 @@ inline constexpr char kWriteConcernSetting[] = "drivers.write_concern";
 inline constexpr char kWriteTimeoutSetting[] = "drivers.write_timeout_ms";
 // A word for each lock, with spaces between them. Proxies begin no write while it is set.
 inline constexpr char kWriteLocksSetting[] = "writes.locks";
+// Not empty while a restore into the cluster has not finished.
+inline constexpr char kRestoreSetting[] = "restore.unfinished";
 
 inline constexpr char kWritesAreLocked[] =
     "writes are locked by db.fsyncLock(), until db.fsyncUnlock() or: terrane settings reset writes.locks";

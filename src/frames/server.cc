@@ -19,6 +19,13 @@ constexpr std::chrono::milliseconds kRest(100);
 // A client that has said nothing for this long is gone.
 constexpr std::chrono::seconds kFirstBytes(60);
 
+// The record of a handshake, and its version. A first message of MongoDB that begins so would have over 64 KiB.
+constexpr size_t kBytesThatShowTls = 3;
+bool MayBeTls(std::string_view begin) {
+  return begin.starts_with('\x16') && (begin.size() < 2 || begin[1] == 3) &&
+         (begin.size() < 3 || (begin[2] >= 1 && begin[2] <= 4));
+}
+
 // Waits for the first bytes of a new connection, which tell its protocol.
 class Newcomer final : public Loop::Watcher, public Guest {
  public:
@@ -48,12 +55,15 @@ class Newcomer final : public Loop::Watcher, public Guest {
     const bool plain = is(kPreamble, options.methods) || is(kFeedPreamble, options.feeds);
     const bool encrypted = is(kTlsPreamble, options.methods) || is(kTlsFeedPreamble, options.feeds);
     if (!begin.empty() && begin.size() < sizeof bytes && (plain || encrypted)) return;  // more will come
+    if (begin.size() < kBytesThatShowTls && MayBeTls(begin)) return;
     const int fd = std::exchange(fd_, -1);
     loop_.Forget(fd);
-    if (!begin.empty() && !plain && !encrypted) {
+    if (!begin.empty() && options.serve) {
+      server_.Serve(fd, MayBeTls(begin));
+    } else if (!begin.empty() && !plain && !encrypted) {
       PrepareSocket(fd);
-      server_.options().pass_on(listener_, fd);
-    } else if (begin.empty() || encrypted != (server_.options().tls != nullptr)) {
+      options.pass_on(listener_, fd, MayBeTls(begin));
+    } else if (begin.empty() || (encrypted != (options.tls != nullptr) && (encrypted || !options.also_unencrypted))) {
       close(fd);
     } else {
       (void)!recv(fd, bytes, sizeof bytes, 0);
@@ -82,7 +92,7 @@ class Server::Listener final : public Loop::Watcher, public std::enable_shared_f
         if (errno != EAGAIN && errno != EINTR && errno != ECONNABORTED) Rest();
         return;
       }
-      if (server_.options().serve) {
+      if (server_.options().serve && (server_.options().tls == nullptr || !server_.options().also_unencrypted)) {
         server_.Serve(fd, server_.options().tls != nullptr);
         continue;
       }

@@ -38,10 +38,11 @@ struct ServerOptions {
   Gate* gate = nullptr;                 // null: all requests run
   HybridClock* hybrid_clock = nullptr;  // null: frames carry no times
   CallCounter* counter = nullptr;       // counts the running requests of applications; null: none are counted
-  std::shared_ptr<const Tls> tls;       // null: unencrypted connections only; else encrypted ones only
+  std::shared_ptr<const Tls> tls;       // null: unencrypted connections only
+  bool also_unencrypted = false;        // with `tls`
   // Takes a connection of another protocol: the listening socket and the connected one, from which nothing was read. Runs
   // on a loop, so it must not block.
-  std::function<void(int listener, int connection)> pass_on;
+  std::function<void(int listener, int connection, bool begins_with_tls)> pass_on;
   // Takes the connections of feeds, with Serve. Must outlive this server. Null: they are passed on, as are calls without `methods`.
   Server* feeds = nullptr;
   // Set: the port belongs to another protocol alone. Gets each connection on its loop, and must call Welcome for it.

@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <netdb.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -177,6 +178,16 @@ absl::StatusOr<Stream> OpenStream(const std::string& address, const Tls* tls, co
   Stream encrypted(dup(plain.fd()), tls->Connect(host));
   if (!Receive(&encrypted, kGreeting, patience)) return absl::UnimplementedError(address + " does not know frames");
   return encrypted;
+}
+
+absl::StatusOr<std::chrono::microseconds> MeasureRoundTrip(const std::string& address, Patience patience) {
+  if (address.starts_with("unix:")) return std::chrono::microseconds(0);
+  TERRANE_ASSIGN_OR_RETURN(const int fd, ConnectToAny(address, patience));
+  const Stream closes(fd);
+  tcp_info info{};
+  socklen_t size = sizeof info;
+  if (getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) != 0) return Unavailable(strerror(errno));
+  return std::chrono::microseconds(info.tcpi_rtt);
 }
 
 absl::StatusOr<OpenPort> Listen(const std::string& address) {

@@ -25,6 +25,9 @@ enum class Use : uint8_t { kCalls, kFeed };
 absl::StatusOr<Stream> OpenStream(const std::string& address, const Tls* tls, const std::string& host,
                                   Patience patience, Use use = Use::kCalls);
 
+// The round trip to host:port, as the kernel measures it while it connects. Blocks. kUnavailable: no answer.
+absl::StatusOr<std::chrono::microseconds> MeasureRoundTrip(const std::string& address, Patience patience);
+
 // How long to use gRPC after this error of OpenStream. A server of an older version is restarted with a newer one some
 // day.
 inline std::chrono::milliseconds PauseAfter(const absl::Status& error) {

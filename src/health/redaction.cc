@@ -16,7 +16,8 @@ using Names = std::string_view;  // each between two spaces
 // Fields of log lines and of messages that hold names, addresses, ids and words of Terrane's own.
 constexpr Names kPlainFields =
     " time level component msg address attempt change cluster collection commit copy dir directory endpoint"
-    " failure_domain failure_domains file former free free_there freed from from_cluster from_group group id leader"
+    " region regions needed_regions needed_failure_domains failure_domain failure_domains file former free free_there "
+    "freed from from_cluster from_group group id leader"
     " leader_endpoint member metadata migration node now operation outcome path position removed_shards replica request"
     " reserve result shard source stage target term to version balancer open ";
 // Sentences of Terrane that quote data only in the forms that WithoutValues knows.

@@ -30,6 +30,7 @@ GroupViews ViewsOfLeader(const std::string& shard,
     view.set_endpoint(replica.endpoint());
     view.set_leader(replica.leader());
     view.set_learner(replica.learner());
+    view.set_non_voter(replica.non_voter());
     view.set_silent_ms(replica.leader() ? 0 : replica.silent_ms());
     view.set_answers(view.silent_ms() < kReplicaSilenceMs ||
                      (leader != replicas.end() && CallsInVain(replica, *leader)));

@@ -13,6 +13,7 @@ absl::StatusOr<v1::ChangeMetadataNodeResponse> ChangeMetadataNode(Node& node,
                                                                   const v1::ChangeMetadataNodeRequest& request,
                                                                   MonotonicTime deadline) {
   TERRANE_ASSIGN_OR_RETURN(const replication::MemberChange change, replication::ChangeOf(request.change()));
+  if (request.change() == v1::ADD_NON_VOTER) return InvalidArgument("change: only shards have non-voters");
   if (request.replica_id() == 0) return InvalidArgument("replica_id is missing; nodes are counted from 1");
   const bool adds = request.change() == v1::ADD || request.change() == v1::ADD_PAIRED;
   if (adds) TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(request.endpoint()), "endpoint"));

@@ -56,7 +56,7 @@ absl::StatusOr<v1::ChangeReplicaResponse> ReplicaFrontend::ChangeReplica(const v
                                                                          MonotonicTime deadline) {
   if (request.change() == v1::REPLICA_CHANGE_UNSET) return InvalidArgument("change is missing: ADD, PROMOTE or REMOVE");
   if (request.replica_id() == 0) return InvalidArgument("replica_id is missing; replicas are counted from 1");
-  const bool adds = request.change() == v1::ADD || request.change() == v1::ADD_PAIRED;
+  const bool adds = request.change() != v1::PROMOTE && request.change() != v1::REMOVE;
   if (adds && request.endpoint().empty()) return InvalidArgument("endpoint is missing");
   v1::ChangeReplicaResponse response;
   TERRANE_ASSIGN_OR_RETURN(*response.mutable_shard(), Known(node_, request.shard(), deadline));

@@ -7,6 +7,7 @@
 #include "balancer/policy.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
+#include "common/region_names.h"
 #include "common/request_settings.h"
 #include "common/status.h"
 #include "common/suggest.h"
@@ -54,6 +55,14 @@ absl::Status CheckReadConcern(const std::string& value) {
 absl::Status CheckWriteConcern(const std::string& value) {
   if (value == "majority" || CheckNumber<1, 5>(value).ok()) return absl::OkStatus();
   return InvalidArgument("must be majority or a number from 1 to 5, not \"", value, "\"");
+}
+
+absl::Status CheckRegions(const std::string& value) {
+  return ParseRegions(value).status();
+}
+
+absl::Status CheckRegionCounts(const std::string& value) {
+  return ParseRegionCounts(value).status();
 }
 
 absl::Status CheckWindow(const std::string& value) {
@@ -154,6 +163,12 @@ const std::vector<Setting>& Settings() {
        "After how many seconds a silent node is replaced, 5 to 1000000.", CheckNumber<5, 1'000'000>},
       {node_planner::kSparesSetting, "0", "How many spares do not become new shards, 0 to 10000.",
        CheckNumber<0, 10'000>},
+      {node_planner::kNonVotersSetting, "", "How many non-voters each shard has in which regions, such as ap=2,us=1.",
+       CheckRegionCounts},
+      {node_planner::kPreferredRegionsSetting, "", "The regions for leaders, the best one first, such as eu,us.",
+       CheckRegions},
+      {node_planner::kVotingRegionsSetting, "",
+       "The regions for voters. Empty: all; but not those with non-voters, if three others remain.", CheckRegions},
       {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {kCertificatesSetting, kAnyCertificates,
@@ -178,6 +193,19 @@ absl::Status CheckSetting(const std::string& name, const std::string& value) {
   const std::string mean = DidYouMean(name, names);
   if (!mean.empty()) return InvalidArgument("no setting ", name, mean);
   return InvalidArgument("no setting ", name, ". Settings: ", absl::StrJoin(names, ", "));
+}
+
+absl::Status CheckMostCopies(const std::string& name, const std::string& value, const node_planner::Policy& present) {
+  const bool is_of_voters = name == balancer::kCopiesSetting;
+  if (value.empty() || (!is_of_voters && name != node_planner::kNonVotersSetting)) return absl::OkStatus();
+  const int voters = is_of_voters ? value[0] - '0' : present.copies;
+  int non_voters = 0;
+  for (const auto& [region, count] :
+       is_of_voters ? present.non_voters : ParseRegionCounts(value).value_or(present.non_voters))
+    non_voters += count;
+  if (voters + non_voters <= node_planner::kMostCopies) return absl::OkStatus();
+  return InvalidArgument(name, ": a shard would have ", voters, " voters and ", non_voters,
+                         " non-voters, and the limit is ", node_planner::kMostCopies, " copies");
 }
 
 std::vector<v1::SettingInfo> DescribeSettings(const std::map<std::string, std::string, std::less<>>& set) {

@@ -6,6 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "node_planner/policy.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {
@@ -16,5 +17,8 @@ absl::Status CheckSetting(const std::string& name, const std::string& value);
 
 // All settings by name; those for tests only if they are among `set`, which holds the values that were set.
 std::vector<v1::SettingInfo> DescribeSettings(const std::map<std::string, std::string, std::less<>>& set);
+
+// For a value that CheckSetting has accepted. kInvalidArgument: with the present policy, a shard would have too many replicas.
+absl::Status CheckMostCopies(const std::string& name, const std::string& value, const node_planner::Policy& present);
 
 }  // namespace terrane::metadata

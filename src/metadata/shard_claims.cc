@@ -1,5 +1,7 @@
 #include "metadata/shard_claims.h"
 
+#include <map>
+
 #include "common/status.h"
 
 namespace terrane::metadata {
@@ -47,6 +49,21 @@ absl::Status CheckLeads(const v1::ShardHeartbeatRequest& request, const v1::Shar
   if (voter != nullptr && !voter->learner()) return absl::OkStatus();
   return FailedPrecondition("replica ", leader->replica_id(), " is not a voter of shard ", known.name(),
                             " as of log position ", known.configuration());
+}
+
+std::optional<v1::MetadataCommand> NewsOfRegions(const v1::ShardHeartbeatRequest& request, const v1::Shard& known) {
+  const std::map<uint64_t, std::string> before(known.regions().begin(), known.regions().end());
+  std::map<uint64_t, std::string> regions = before;
+  for (const v1::ReplicaStatus& replica : request.statistics().replicas()) {
+    if (replica.has_condition()) regions[replica.replica_id()] = replica.condition().region();
+  }
+  std::erase_if(regions,
+                [&](const auto& one) { return one.second.empty() || KnownReplica(known, one.first) == nullptr; });
+  if (regions == before) return std::nullopt;
+  v1::MetadataCommand command;
+  command.mutable_note_regions()->set_shard(known.name());
+  command.mutable_note_regions()->mutable_regions()->insert(regions.begin(), regions.end());
+  return command;
 }
 
 bool HasNews(const v1::ShardHeartbeatRequest& request, const v1::Shard& known) {

@@ -2,6 +2,8 @@
 // service refuses before it proposes a command. Pure.
 #pragma once
 
+#include <optional>
+
 #include "absl/status/status.h"
 #include "terrane/v1/metadata.pb.h"
 
@@ -20,5 +22,8 @@ absl::Status CheckLeads(const terrane::v1::ShardHeartbeatRequest& request, const
 
 // Whether the heartbeat names newer members, or another directory of the leader, than the metadata state.
 bool HasNews(const terrane::v1::ShardHeartbeatRequest& request, const terrane::v1::Shard& known);
+
+// The command that stores the regions which the replicas have named to their leader. nullopt: they are known.
+std::optional<v1::MetadataCommand> NewsOfRegions(const v1::ShardHeartbeatRequest& request, const v1::Shard& known);
 
 }  // namespace terrane::metadata

@@ -6,6 +6,24 @@
 #include "mongo/protocol/cluster_time.h"
 
 namespace terrane::mongo {
+namespace {
+
+// A replica has one tag, its region. A set that asks for another one fits no replica.
+void AddRegionsOfTags(ValueView sets, v1::ReadOptions* read) {
+  constexpr char kNoRegion[] = "?";
+  if (sets.type() != Type::kArray) return;
+  for (const Field& set : Fields(sets.AsDocument())) {
+    if (set.value.type() != Type::kDocument) continue;
+    std::string_view region;
+    for (const Field& tag : Fields(set.value.AsDocument())) {
+      const bool is_region = tag.name == "region" && tag.value.type() == Type::kString && region.empty();
+      region = is_region && !tag.value.AsString().empty() ? tag.value.AsString() : kNoRegion;
+    }
+    read->add_regions(std::string(region));
+  }
+}
+
+}  // namespace
 
 absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern, v1::ReadOptions* read) {
   if (preference.empty() && concern.empty()) return absl::OkStatus();
@@ -39,6 +57,9 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
     const int64_t seconds = of_preference.Any("maxStalenessSeconds").value_or(ValueView()).ToInt64().value_or(0);
     read->set_mode(v1::FOLLOWER);
     read->set_max_staleness_ms(std::clamp<int64_t>(seconds, 0, INT32_MAX) * 1000);
+    read->set_nearest(mode == "nearest");
+    AddRegionsOfTags(of_preference.Any("tags").value_or(ValueView()), read);
+    read->set_or_leader(mode == "secondaryPreferred" && !read->regions().empty());
   } else if (local) {
     read->set_mode(v1::LOCAL);
   }

@@ -79,12 +79,14 @@ class GatewayImpl final : public Gateway {
     if (options_.host != nullptr && options_.replica_set.empty()) shared_.topology.PoseAsStandalone();
     if (!options_.replica_set.empty())
       shared_.topology.Join(shared_.proxy.admin, options_.replica_set,
-                            options_.advertise.empty() ? address() : options_.advertise);
+                            options_.advertise.empty() ? address() : options_.advertise, shared_.proxy.region);
     shared_.proxy.isolation->SetListener([this](bool is_cut_off) { shared_.topology.SetCutOff(is_cut_off); });
     shared_.proxy.questions->SetAnswerer(std::bind_front(AnswerProxyQuestion, &shared_));
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
-    frames::ServerOptions server{
-        .loops = shared_.proxy.loops, .tls = tls_, .serve = std::bind_front(ServeConnection, &shared_)};
+    frames::ServerOptions server{.loops = shared_.proxy.loops,
+                                 .tls = tls_,
+                                 .also_unencrypted = options_.tls.accepts_both(),
+                                 .serve = std::bind_front(ServeConnection, &shared_)};
     server_ = std::make_unique<frames::Server>(std::move(server), std::exchange(port_.sockets, {}));
   }
 

@@ -14,6 +14,7 @@ namespace terrane::node {
 HeartbeatLink::HeartbeatLink(const NodeOptions& options, std::vector<std::string> metadata,
                              const rpc::ChannelOptions& channels)
     : failure_domain_(options.shard_server.failure_domain),
+      region_(options.shard_server.region),
       started_(options.started),
       pool_(channels),
       client_(std::make_unique<rpc::LeaderClient>(&pool_, std::move(metadata))) {}
@@ -30,6 +31,7 @@ absl::StatusOr<v1::NodeHeartbeatResponse> HeartbeatLink::Beat(const NodeFile& fi
   node.set_address(file.address);
   node.set_address_version(file.address_version);
   node.set_failure_domain(failure_domain_);
+  node.set_region(region_);
   node.set_shard(file.shard);
   node.set_metadata(!file.metadata_folder.empty());
   v1::NodeHeartbeatResponse answer;

@@ -34,6 +34,7 @@ class HeartbeatLink {
 
  private:
   const std::string failure_domain_;
+  const std::string region_;
   const MonotonicTime started_;
   rpc::ChannelPool pool_;
   const std::unique_ptr<rpc::LeaderClient> client_;

@@ -229,6 +229,7 @@ client::Options Access(const std::string& endpoints, const rpc::TlsFiles& tls) {
   options.proxies = {endpoints};
   options.deadline = kJoinTime;
   options.is_node = true;
+  if (!tls.encrypts_calls()) return options;
   options.tls_ca_file = tls.ca;
   options.tls_certificate_file = tls.certificate;
   options.tls_key_file = tls.key;

@@ -39,6 +39,10 @@ std::vector<replication::Member> MembersOf(const v1::Shard& shard) {
   return members;
 }
 
+int VotersToBe(const v1::Shard& shard) {
+  return static_cast<int>(std::ranges::count(shard.replicas(), false, &v1::ShardReplica::non_voter));
+}
+
 uint64_t NextNumber(const v1::StatusResponse& cluster) {
   uint64_t greatest = 0;
   for (const v1::MetadataNode& node : cluster.metadata()) greatest = std::max(greatest, node.replica_id());
@@ -129,14 +133,14 @@ absl::Status ChooseShard(const v1::StatusResponse& cluster, const JoinRequest& r
     file->shard = wanted;
     const v1::Shard* shard = FindShard(cluster, wanted);
     if (shard == nullptr) return absl::OkStatus();  // it founds the shard
-    if (shard->replicas_size() >= kMostReplicas) {
-      return FailedPrecondition("--shard: ", wanted, " has ", shard->replicas_size(), " replicas, which is the limit");
+    if (VotersToBe(*shard) >= kMostReplicas) {
+      return FailedPrecondition("--shard: ", wanted, " has ", VotersToBe(*shard), " replicas, which is the limit");
     }
     file->shard_members = MembersOf(*shard);
     return absl::OkStatus();
   }
   for (const v1::Shard& shard : cluster.shards()) {
-    if (shard.replicas_size() >= usual || shard.has_drain()) continue;
+    if (VotersToBe(shard) >= usual || shard.has_drain()) continue;
     file->shard = shard.name();
     file->shard_members = MembersOf(shard);
     return absl::OkStatus();

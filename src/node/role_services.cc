@@ -2,6 +2,7 @@
 
 #include "terrane/v1/access.grpc.pb.h"
 #include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup_jobs.grpc.pb.h"
 #include "terrane/v1/changes.grpc.pb.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/metadata.grpc.pb.h"
@@ -19,6 +20,7 @@ std::vector<rpc::RoleService> ServicesOfRoles() {
       // Of a shard.
       RoleService::Of<v1::ShardAdmin>(),
       RoleService::Of<v1::ShardBackup>(),
+      RoleService::Of<v1::ShardBackupJobs>(),
       RoleService::Of<v1::ShardChanges>(),
       RoleService::Of<v1::ShardDocuments>(),
       RoleService::Of<v1::ShardExport>(),

@@ -8,13 +8,30 @@
 namespace terrane::node_planner {
 namespace {
 
-bool HasNumberOf(const Group& group, const Node& node) {
-  return std::ranges::count(group.members, node.number, &Member::replica) > 0;
+bool HasNumberOf(const Group* group, const Node& node) {
+  return group != nullptr && std::ranges::count(group->members, node.number, &Member::replica) > 0;
 }
+
+// Keeps the node with the least rank.
+template <typename Rank>
+struct BestNode {
+  void Consider(NodeIndex other, const Rank& its) {
+    if (node != kNoNode && its >= rank) return;
+    node = other;
+    rank = its;
+  }
+  NodeIndex node = kNoNode;
+  Rank rank;
+};
 
 }  // namespace
 
-Candidates::Candidates(const Snapshot* snapshot) : snapshot_(*snapshot), shard_of_(snapshot->nodes.size()) {
+Candidates::Candidates(const Snapshot* snapshot, const Policy* policy, const Regions* regions)
+    : snapshot_(*snapshot),
+      policy_(*policy),
+      regions_(*regions),
+      spares_of_regions_(regions->all().size()),
+      shard_of_(snapshot->nodes.size()) {
   for (const Group& group : snapshot_.groups) {
     for (const Member& member : group.members) {
       if (member.node != kNoNode && !group.shard.empty()) shard_of_[member.node] = &group;
@@ -22,74 +39,90 @@ Candidates::Candidates(const Snapshot* snapshot) : snapshot_(*snapshot), shard_o
   }
   for (NodeIndex index = 0; index < snapshot_.nodes.size(); ++index) {
     const Node& node = snapshot_.nodes[index];
-    if (node.retiring) continue;
-    spares_of_domains_.try_emplace(node.domain);
-    if (node.Stays() && shard_of_[index] == nullptr && !node.runs_shard && node.begins_shard.empty()) GiveBack(index);
+    if (!node.retiring && node.Stays() && shard_of_[index] == nullptr && !node.runs_shard && node.begins_shard.empty())
+      GiveBack(index);
   }
-  domains_ = static_cast<int>(spares_of_domains_.size());
+}
+
+void Candidates::Count(NodeIndex spare, int change) {
+  voting_spares_ += regions_.Of(spare).votes ? change : 0;
+  spares_of_regions_[regions_.IndexOf(spare)] += change;
+  spares_of_domains_[snapshot_.nodes[spare].domain] += change;
 }
 
 void Candidates::Take(NodeIndex spare) {
   std::erase(spares_, spare);
-  --spares_of_domains_[snapshot_.nodes[spare].domain];
+  Count(spare, -1);
 }
 
 void Candidates::GiveBack(NodeIndex spare) {
   spares_.push_back(spare);
-  ++spares_of_domains_[snapshot_.nodes[spare].domain];
+  Count(spare, 1);
 }
 
-int Candidates::InDomainOf(NodeIndex node, const std::vector<NodeIndex>& nodes) const {
-  const auto domain = [this](NodeIndex one) { return snapshot_.nodes[one].domain; };
-  return static_cast<int>(std::ranges::count(nodes, domain(node), domain));
-}
-
-int Candidates::OnHostOf(NodeIndex node, const std::vector<NodeIndex>& nodes) const {
+int Candidates::OnHostOf(NodeIndex node, const NodeList& nodes) const {
   const auto host = [this](NodeIndex one) { return snapshot_.nodes[one].host; };
   return static_cast<int>(std::ranges::count(nodes, host(node), host));
 }
 
-int Candidates::ShareOfADomain(int size) const {
-  return (size + domains_ - 1) / std::max(domains_, 1);
+bool Candidates::Fits(NodeIndex spare, const NodeList& beside, int size, Fit fit) const {
+  if (!regions_.Of(spare).votes) return false;
+  const bool is_steady = !snapshot_.nodes[spare].unsteady;
+  switch (fit) {
+    case Fit::kAny:
+      return true;
+    case Fit::kRegion:
+      return regions_.RegionExcess(spare, beside, size) < 0;
+    case Fit::kNewShard:
+      return is_steady && regions_.RegionExcess(spare, beside, size) < 0 &&
+             regions_.DomainExcess(spare, beside, size) < 0;
+    case Fit::kRelief:
+      return is_steady && regions_.Relieves(spare, beside, size);
+  }
+  return false;
 }
 
-NodeIndex Candidates::BestSpare(const std::vector<NodeIndex>& beside, const Group* group, int size,
-                                bool for_new_shard) const {
-  NodeIndex best = kNoNode;
-  std::tuple<bool, int, int, int, uint64_t> best_rank;
-  const int share = ShareOfADomain(size);
+NodeIndex Candidates::BestSpare(const NodeList& beside, const Group* group, int size, Fit fit) const {
+  BestNode<std::tuple<bool, bool, int, int, int, bool, int, int, uint64_t>> best;
   for (const NodeIndex spare : spares_) {
     const Node& node = snapshot_.nodes[spare];
-    const int in_domain = InDomainOf(spare, beside);
-    if (for_new_shard && (node.unsteady || in_domain >= share)) continue;
-    if (group != nullptr && HasNumberOf(*group, node)) continue;
-    // The domains with the most spares give first, so that the rest can still make shards.
-    const std::tuple rank(node.unsteady, in_domain, OnHostOf(spare, beside), -spares_of_domains_.at(node.domain),
-                          node.number);
-    if (best != kNoNode && rank >= best_rank) continue;
-    best = spare;
-    best_rank = rank;
+    if (!Fits(spare, beside, size, fit) || HasNumberOf(group, node)) continue;
+    const bool is_preferred = !policy_.preferred_regions.empty() && node.region == policy_.preferred_regions.front();
+    // The places with the most spares give first, so that the rest can still make shards.
+    best.Consider(spare,
+                  {regions_.RegionExcess(spare, beside, size) >= 0, node.unsteady, regions_.InRegionOf(spare, beside),
+                   regions_.InDomainOf(spare, beside), OnHostOf(spare, beside), !is_preferred,
+                   -spares_of_regions_[regions_.IndexOf(spare)], -spares_of_domains_.at(node.domain), node.number});
   }
-  return best;
+  return best.node;
 }
 
-NodeIndex Candidates::BestForMetadata(const std::vector<NodeIndex>& beside, const std::set<NodeIndex>& chosen) const {
-  NodeIndex best = kNoNode;
-  std::tuple<bool, bool, int, int, bool, bool, uint64_t> best_rank;
+NodeIndex Candidates::BestSpareIn(size_t region, const NodeList& beside, const Group* group) const {
+  BestNode<std::tuple<bool, int, int, uint64_t>> best;
+  if (spares_of_regions_[region] == 0) return kNoNode;
+  for (const NodeIndex spare : spares_) {
+    const Node& node = snapshot_.nodes[spare];
+    if (regions_.IndexOf(spare) != region || HasNumberOf(group, node)) continue;
+    best.Consider(spare, {node.unsteady, regions_.InDomainOf(spare, beside), OnHostOf(spare, beside), node.number});
+  }
+  return best.node;
+}
+
+NodeIndex Candidates::BestForMetadata(const NodeList& beside, int size, const std::set<NodeIndex>& chosen) const {
+  BestNode<std::tuple<bool, bool, bool, int, int, int, bool, bool, uint64_t>> best;
   for (NodeIndex index = 0; index < snapshot_.nodes.size(); ++index) {
     const Node& node = snapshot_.nodes[index];
-    if (!node.Stays() || node.retiring || node.runs_metadata || HasNumberOf(snapshot_.groups[kMetadata], node))
+    if (!node.Stays() || node.retiring || node.runs_metadata || !regions_.Of(index).votes ||
+        HasNumberOf(&snapshot_.groups[kMetadata], node))
       continue;
     // A node starts again for a new role. An idle spare comes last, because it would have to start again for a shard.
     const Group* const shard = shard_of_[index];
-    const std::tuple rank(shard != nullptr && !CanSpare(snapshot_, *shard, index), node.unsteady,
-                          InDomainOf(index, beside), OnHostOf(index, beside), !chosen.contains(index), shard == nullptr,
-                          node.number);
-    if (best != kNoNode && rank >= best_rank) continue;
-    best = index;
-    best_rank = rank;
+    best.Consider(index, {regions_.RegionExcess(index, beside, size) >= 0,
+                          shard != nullptr && !CanSpare(snapshot_, *shard, index), node.unsteady,
+                          regions_.InRegionOf(index, beside), regions_.InDomainOf(index, beside),
+                          OnHostOf(index, beside), !chosen.contains(index), shard == nullptr, node.number});
   }
-  return best;
+  return best.node;
 }
 
 }  // namespace terrane::node_planner

@@ -8,6 +8,7 @@
 #include "common/strings.h"
 #include "node_planner/candidates.h"
 #include "node_planner/leaders.h"
+#include "node_planner/non_voters.h"
 #include "node_planner/roster.h"
 #include "node_planner/stops.h"
 
@@ -20,21 +21,16 @@ using tools::Plural;
 constexpr std::chrono::seconds kPatienceWithLearner(30);
 constexpr int kMostShardsBeginning = 16;
 
-std::vector<NodeIndex> NodesOf(const std::vector<const Member*>& members) {
-  std::vector<NodeIndex> nodes(members.size());
-  std::ranges::transform(members, nodes.begin(), &Member::node);
-  return nodes;
-}
-
 class Planner {
  public:
-  Planner(const Snapshot& snapshot, const Policy& policy)
-      : snapshot_(snapshot), policy_(policy), candidates_(&snapshot) {
+  Planner(const Snapshot& snapshot, const Policy& policy) : snapshot_(snapshot), policy_(policy) {
     rosters_.reserve(snapshot.groups.size());
     for (const Group& group : snapshot.groups) {
       rosters_.emplace_back(snapshot, policy, group);
       for (const Member& member : group.members) {
-        if (member.node != kNoNode) has_role_[member.node] = true;
+        if (member.node == kNoNode) continue;
+        has_role_[member.node] = true;
+        if (!member.non_voter) is_to_vote_[member.node] = true;
       }
     }
     const auto staying = static_cast<int>(std::ranges::count(snapshot.nodes, false, &Node::retiring));
@@ -42,10 +38,16 @@ class Planner {
   }
 
   Plan Make() && {
-    if (TooManyAreSilent()) return std::move(plan_);
+    if (TooManyAreSilent()) {
+      PlanLeaders(snapshot_, policy_, &plan_);
+      return std::move(plan_);
+    }
     if (policy_.automatic) NoteCountdowns();
-    for (const GroupIndex shard : ShardsByUrgency()) PlanShard(shard);
+    if (policy_.automatic && !regions_.obstacle().empty()) plan_.waits.push_back(regions_.obstacle());
+    const std::vector<GroupIndex> shards = ShardsByUrgency();
+    for (const GroupIndex shard : shards) PlanShard(shard);
     PlanDrain();
+    for (const GroupIndex shard : shards) PlanNonVoters(shard);
     if (policy_.automatic) PlanNewShards();
     PlanMetadata();
     PlanLeaders(snapshot_, policy_, &plan_);
@@ -70,6 +72,7 @@ class Planner {
 
   // Returns true, for callers that say whether the group has its step.
   bool Do(Kind kind, GroupIndex group, std::string text, uint64_t replica = 0, NodeIndex node = kNoNode) {
+    has_step_[group] = true;
     if (!snapshot_.groups[group].busy)
       plan_.steps.push_back({.kind = kind, .group = group, .node = node, .replica = replica, .text = std::move(text)});
     return true;
@@ -83,7 +86,7 @@ class Planner {
     int with_roles = 0;
     int silent = 0;
     for (NodeIndex index = 0; index < snapshot_.nodes.size(); ++index) {
-      if (!has_role_[index]) continue;
+      if (!is_to_vote_[index]) continue;
       const Node& node = snapshot_.nodes[index];
       ++with_roles;
       silent += !node.answers && !node.retiring ? 1 : 0;
@@ -199,20 +202,24 @@ class Planner {
        snapshot_.nodes[node].number, node);
   }
 
+  // A crowded region puts the whole group at risk, so that does not wait.
   bool IsCalm(GroupIndex index) const {
     const Roster& roster = rosters_[index];
     return policy_.automatic && roster.leaving.empty() && roster.staying_learners == 0 &&
-           roster.dependable_voters == roster.voters && snapshot_.groups[index].unchanged >= policy_.replace_after;
+           roster.dependable_voters == roster.voters &&
+           (snapshot_.groups[index].unchanged >= policy_.replace_after ||
+            regions_.InCrowdedRegion(NodesOf(roster.staying), roster.size) != kNoNode);
   }
 
   // An even number arises when a silent node returns during its replacement. It survives no more failures than one less.
   bool RemoveSurplus(GroupIndex index) {
     const Roster& roster = rosters_[index];
-    if (!IsCalm(index) || roster.voters % 2 == 1 || roster.voters < Needed(roster)) return false;
-    const std::vector<NodeIndex> nodes = NodesOf(roster.staying);
+    if (roster.voters % 2 == 1 || roster.voters < Needed(roster) || !IsCalm(index)) return false;
+    const NodeList nodes = NodesOf(roster.staying);
     const Member* const member = std::ranges::max(roster.staying, {}, [&](const Member* one) {
-      return std::tuple(candidates_.InDomainOf(one->node, nodes), snapshot_.nodes[one->node].unsteady, !one->leads,
-                        one->replica);
+      return std::tuple(!regions_.Of(one->node).votes, regions_.RegionExcess(one->node, nodes, roster.size) > 0,
+                        regions_.DomainExcess(one->node, nodes, roster.size), snapshot_.nodes[one->node].unsteady,
+                        !one->leads, one->replica);
     });
     return Do(Kind::kRemove, index,
               StrCat(NameOfNode(member->node), " leaves ", NameOf(snapshot_.groups[index]), ", because that has ",
@@ -220,25 +227,30 @@ class Planner {
               member->replica);
   }
 
-  // The most members that the group has in one failure domain, if that is more than it needs to. Otherwise 0.
-  int Crowding(GroupIndex index) const {
+  // Why the group should exchange a voter, such as "has 2 voters in eu". Empty: it need not.
+  std::string Crowding(GroupIndex index) const {
     const Roster& roster = rosters_[index];
-    if (!IsCalm(index) || roster.voters != roster.size) return 0;
-    const std::vector<NodeIndex> nodes = NodesOf(roster.staying);
-    int most = 0;
-    for (const NodeIndex node : nodes) most = std::max(most, candidates_.InDomainOf(node, nodes));
-    return most > candidates_.ShareOfADomain(roster.size) ? most : 0;
+    const NodeList nodes = NodesOf(roster.staying);
+    if (const NodeIndex node = regions_.InCrowdedRegion(nodes, roster.size); node != kNoNode)
+      return StrCat("has ", Plural(regions_.InRegionOf(node, nodes), "voter"), " in ", regions_.Of(node).name);
+    if (const NodeIndex node = regions_.InCrowdedDomain(nodes, roster.size); node != kNoNode)
+      return StrCat("has ", regions_.InDomainOf(node, nodes), " replicas in one failure domain");
+    return "";
   }
 
-  // RemoveSurplus later takes a member from the crowded domain.
+  // RemoveSurplus later takes a member from the crowded place. `node` is the best one for that, or kNoNode.
   bool Spread(GroupIndex index, NodeIndex node) {
-    const int most = Crowding(index);
-    if (node == kNoNode || snapshot_.nodes[node].unsteady) return false;
-    if (candidates_.InDomainOf(node, NodesOf(rosters_[index].staying)) + 1 >= most) return false;
+    const Roster& roster = rosters_[index];
+    if (roster.voters != roster.size || !IsCalm(index)) return false;
+    const NodeList nodes = NodesOf(roster.staying);
+    if (node == kNoNode || snapshot_.nodes[node].unsteady || !regions_.Relieves(node, nodes, roster.size)) {
+      if (regions_.InCrowdedRegion(nodes, roster.size) != kNoNode)
+        Wait(index, Crowding(index) + ". It needs a spare in another region");
+      return false;
+    }
     plan_.chosen.insert(node);
     return Do(Kind::kAdd, index,
-              StrCat(NameOfNode(node), " joins ", NameOf(snapshot_.groups[index]), ", because that has ", most,
-                     " replicas in one failure domain"),
+              StrCat(NameOfNode(node), " joins ", NameOf(snapshot_.groups[index]), ", because that ", Crowding(index)),
               snapshot_.nodes[node].number, node);
   }
 
@@ -248,7 +260,7 @@ class Planner {
     const Roster& roster = rosters_[kMetadata];
     if (!roster.of_nodes) return PlanMixed(kMetadata);
     if (!roster.HasMajority() || (!policy_.automatic && roster.leaving.empty())) return;
-    const NodeIndex node = candidates_.BestForMetadata(NodesOf(roster.staying), plan_.chosen);
+    const NodeIndex node = candidates_.BestForMetadata(NodesOf(roster.staying), roster.size, plan_.chosen);
     if (RemoveLeaving(kMetadata, node != kNoNode) || PromoteLearner(kMetadata) || RemoveSurplus(kMetadata)) return;
     if (roster.Lacks() <= 0) {
       Spread(kMetadata, node);
@@ -285,9 +297,31 @@ class Planner {
     if (!policy_.automatic && roster.leaving.empty()) return;
     if (RemoveLeaving(index, candidates_.spares() > 0) || PromoteLearner(index) || RemoveSurplus(index)) return;
     if (roster.Lacks() > 0) return roster.leaving.empty() ? Complete(index) : Repair(index);
-    if (Crowding(index) == 0) return;
-    const NodeIndex spare = candidates_.BestSpare(NodesOf(roster.staying), &shard, roster.size, /*for_new_shard=*/true);
-    if (Spread(index, spare)) candidates_.Take(spare);
+    if (!policy_.automatic || Crowding(index).empty()) return;
+    NodeList nodes = NodesOf(roster.staying);
+    if (IsCalm(index)) {
+      const NodeIndex spare = candidates_.BestSpare(nodes, &shard, roster.size, Fit::kRelief);
+      if (!Spread(index, spare)) return;
+      candidates_.Take(spare);
+      nodes.push_back(spare);
+    }
+    // No new shard takes the spares that its next steps need.
+    int in_their_places = 0;
+    for (size_t i = 0; i < nodes.size(); ++i) {
+      const NodeList before(nodes.begin(), nodes.begin() + static_cast<ptrdiff_t>(i));
+      in_their_places += regions_.RegionExcess(nodes[i], before, roster.size) < 0 ? 1 : 0;
+    }
+    const NodeList later = TakeSpares(nodes, &shard, roster.size, roster.size - in_their_places, Fit::kRegion);
+    plan_.chosen.insert(later.begin(), later.end());
+  }
+
+  void PlanNonVoters(GroupIndex index) {
+    const Group& shard = snapshot_.groups[index];
+    const Roster& roster = rosters_[index];
+    if (!roster.of_nodes || shard.drain != Group::Drain::kNone) return;
+    // The voters come first, also for the network and the disks of their sources.
+    const bool may_step = roster.HasMajority() && !shard.busy && !has_step_[index] && roster.staying_learners == 0;
+    non_voters_.PlanShard(index, roster, may_step);
   }
 
   void PlanWithoutMajority(GroupIndex index, bool empty) {
@@ -298,7 +332,7 @@ class Planner {
     if (roster.voters - gone > roster.voters / 2 || !snapshot_.settled) {
       // It may be electing a leader, or has just begun. No new shard takes the spares that it needs.
       const std::vector<NodeIndex> spares =
-          TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), empty);
+          TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), empty ? Fit::kNewShard : Fit::kAny);
       return plan_.chosen.insert(spares.begin(), spares.end());
     }
     if (empty && removals_ + 2 < snapshot_.groups.size()) {
@@ -311,11 +345,10 @@ class Planner {
   }
 
   // Takes up to `count` spares that fit beside these nodes and each other.
-  std::vector<NodeIndex> TakeSpares(std::vector<NodeIndex> beside, const Group* group, int size, int count,
-                                    bool for_new_shard) {
+  std::vector<NodeIndex> TakeSpares(std::vector<NodeIndex> beside, const Group* group, int size, int count, Fit fit) {
     std::vector<NodeIndex> taken;
-    while (std::cmp_less(taken.size(), count) && candidates_.spares() > (for_new_shard ? policy_.spares : 0)) {
-      const NodeIndex spare = candidates_.BestSpare(beside, group, size, for_new_shard);
+    while (std::cmp_less(taken.size(), count) && candidates_.spares() > (fit == Fit::kNewShard ? policy_.spares : 0)) {
+      const NodeIndex spare = candidates_.BestSpare(beside, group, size, fit);
       if (spare == kNoNode) break;
       candidates_.Take(spare);
       taken.push_back(spare);
@@ -330,7 +363,7 @@ class Planner {
     const Roster& roster = rosters_[index];
     const bool is_new = !shard.has_chunks && snapshot_.groups.size() > 2;
     const std::vector<NodeIndex> spares =
-        TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), is_new);
+        TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), is_new ? Fit::kNewShard : Fit::kAny);
     plan_.chosen.insert(spares.begin(), spares.end());
     beginning_ += is_new && !spares.empty() ? 1 : 0;
     if (!spares.empty()) return AddMember(index, spares.front());
@@ -350,12 +383,35 @@ class Planner {
     return "there is no other shard for its chunks";
   }
 
+  // A non-voter has the data already. Returns false if there is none that fits better than the spare, which may be kNoNode.
+  bool PromoteNonVoter(GroupIndex index, NodeIndex spare, Fit fit) {
+    const Roster& roster = rosters_[index];
+    const NodeList nodes = NodesOf(roster.staying);
+    const auto has_room = [&](NodeIndex node) { return regions_.RegionExcess(node, nodes, roster.size) < 0; };
+    if (roster.voters > roster.size || roster.staying_learners > 0 || (spare != kNoNode && has_room(spare)))
+      return false;
+    const Member* best = nullptr;
+    for (const Member* const member : roster.non_voters) {
+      if (!regions_.Of(member->node).votes || snapshot_.nodes[member->node].retiring) continue;
+      if (!IsDependable(snapshot_, *member)) continue;
+      if (has_room(member->node) || (best == nullptr && spare == kNoNode && fit == Fit::kAny)) best = member;
+    }
+    return best != nullptr && Do(Kind::kPromote, index,
+                                 StrCat(NameOfNode(best->node), " gets a vote in ", NameOf(snapshot_.groups[index]),
+                                        ", because ", Why(index, *roster.leaving.front())),
+                                 best->replica);
+  }
+
   void Repair(GroupIndex index) {
     const Group& shard = snapshot_.groups[index];
     const Roster& roster = rosters_[index];
     const std::string why = Why(index, *roster.leaving.front());
-    const std::vector<NodeIndex> spares =
-        TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), false);
+    // A node that retires must not cost the shard its spread over the regions.
+    const Fit fit = roster.lost > 0 ? Fit::kAny : Fit::kRegion;
+    if (!roster.non_voters.empty() && shard.drain == Group::Drain::kNone &&
+        PromoteNonVoter(index, candidates_.BestSpare(NodesOf(roster.staying), &shard, roster.size, fit), fit))
+      return;
+    const NodeList spares = TakeSpares(NodesOf(roster.staying), &shard, roster.size, roster.Lacks(), fit);
     const std::string obstacle = DrainObstacle(index);
     // Nodes that retire are in no hurry. If the shard has to drain in the end, a copy for a spare would be wasted.
     if (!spares.empty() && (roster.lost > 0 || std::cmp_equal(spares.size(), roster.Lacks()) || !obstacle.empty())) {
@@ -372,6 +428,9 @@ class Planner {
     }
     const auto copies = [&](const Member* one) { return !one->voter && IsLiving(snapshot_, *one); };
     if (std::ranges::any_of(roster.staying, copies) || !snapshot_.settled) return;
+    // All shards lack a replica then, and drains would only halve the cluster.
+    if (const NodeIndex node = roster.leaving.front()->node; regions_.IsDark(node) && !snapshot_.nodes[node].retiring)
+      return Wait(index, StrCat("waits for the region ", regions_.Of(node).name, " or for a spare, because ", why));
     if (!obstacle.empty()) {
       lacks_spare_ = lacks_spare_ || shard.has_chunks;
       return Wait(index, StrCat("needs a spare, because ", why, ". Start another node. It cannot drain: ", obstacle));
@@ -410,24 +469,33 @@ class Planner {
              .text = StrCat(NameOfNode(index), " does not begin shard ", node.begins_shard, ", because it is gone")});
         continue;
       }
-      const std::vector<NodeIndex> others = TakeSpares({index}, nullptr, policy_.copies, policy_.copies - 1, true);
+      NodeList others = TakeSpares({index}, nullptr, policy_.copies, policy_.copies - 1, Fit::kNewShard);
+      non_voters_.TakeForNewShard(&others);
       plan_.chosen.insert(others.begin(), others.end());
     }
     for (int number = 1; beginning_ < kMostShardsBeginning && candidates_.spares() >= policy_.copies + policy_.spares;
          ++beginning_) {
       const int spares = candidates_.spares();
-      const std::vector<NodeIndex> nodes = TakeSpares({}, nullptr, policy_.copies, policy_.copies, true);
+      NodeList non_voters;
+      if (const Regions::Region* const region = non_voters_.TakeForNewShard(&non_voters)) {
+        plan_.waits.push_back(
+            StrCat("a new shard needs ", Plural(region->non_voters, "spare"), " for non-voters in ", region->name));
+        return;
+      }
+      const NodeList nodes = TakeSpares({}, nullptr, policy_.copies, policy_.copies, Fit::kNewShard);
       if (std::cmp_less(nodes.size(), policy_.copies)) {
         const auto is_unsteady_spare = [](const Node& node) { return node.unsteady && !node.runs_shard; };
-        plan_.waits.push_back(StrCat("a new shard needs ", Plural(policy_.copies, "spare"),
-                                     std::ranges::any_of(snapshot_.nodes, is_unsteady_spare)
-                                         ? " that have not been away lately"
-                                         : " in different failure domains"));
+        plan_.waits.push_back(
+            StrCat("a new shard needs ", Plural(policy_.copies, "spare"),
+                   std::ranges::any_of(snapshot_.nodes, is_unsteady_spare) ? " that have not been away lately"
+                   : regions_.all().size() > 1 ? " for voters in different regions and failure domains"
+                                               : " in different failure domains"));
         return;
       }
       while (names.contains(StrCat("s", number))) ++number;
       const std::string name = StrCat("s", number++);
       plan_.chosen.insert(nodes.begin(), nodes.end());
+      plan_.chosen.insert(non_voters.begin(), non_voters.end());
       plan_.steps.push_back(
           {.kind = Kind::kBeginShard,
            .node = nodes.front(),
@@ -439,16 +507,20 @@ class Planner {
 
   const Snapshot& snapshot_;
   const Policy& policy_;
-  Candidates candidates_;
+  Plan plan_;
+  const Regions regions_{&snapshot_, policy_};
+  Candidates candidates_{&snapshot_, &policy_, &regions_};
+  NonVoters non_voters_{&snapshot_, &policy_, &regions_, &candidates_, &plan_};
   std::vector<Roster> rosters_;  // like the groups
   std::vector<bool> has_role_ = std::vector<bool>(snapshot_.nodes.size());
+  std::vector<bool> is_to_vote_ = has_role_;  // it is a voter or a learner
+  std::vector<bool> has_step_ = std::vector<bool>(snapshot_.groups.size());
   int most_voters_ = 1;       // the greatest odd number that the staying nodes reach
   int coming_spares_ = 0;     // from shards that drain
   int beginning_ = 0;         // new shards that are getting their members
   size_t removals_ = 0;       // of shards without a majority
   bool lacks_spare_ = false;  // a shard with chunks does
   std::vector<GroupIndex> drain_wishes_;
-  Plan plan_;
 };
 
 }  // namespace

@@ -15,7 +15,8 @@ struct Step {
   enum class Kind : uint8_t {
     kAdd,        // `node` becomes a learner, and a voter when it has caught up
     kAddPaired,  // the same, but it votes only together with another learner
-    kPromote,    // this kind and the next two are about `replica`
+    kAddNonVoter,
+    kPromote,  // this kind and the next two are about `replica`
     kRemove,
     kMoveLeader,
     kDrain,

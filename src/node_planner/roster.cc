@@ -6,6 +6,25 @@
 #include "node_planner/stops.h"
 
 namespace terrane::node_planner {
+namespace {
+
+bool IsGivenUp(const Snapshot& snapshot, const Policy& policy, const Group& group, const Member& member) {
+  const Node& node = snapshot.nodes[member.node];
+  return policy.automatic && !node.held && !node.restarting &&
+         std::min(SilenceOf(snapshot, group, member), snapshot.since_pause) >= policy.replace_after;
+}
+
+}  // namespace
+
+bool Leaves(const Snapshot& snapshot, const Policy& policy, const Group& group, const Member& member) {
+  return snapshot.nodes[member.node].retiring || IsGivenUp(snapshot, policy, group, member);
+}
+
+std::vector<NodeIndex> NodesOf(const std::vector<const Member*>& members) {
+  std::vector<NodeIndex> nodes(members.size());
+  std::ranges::transform(members, nodes.begin(), &Member::node);
+  return nodes;
+}
 
 bool IsLiving(const Snapshot& snapshot, const Member& member) {
   return member.answers && snapshot.nodes[member.node].answers;
@@ -33,9 +52,10 @@ Roster::Roster(const Snapshot& snapshot, const Policy& policy, const Group& grou
     voters += member.voter ? 1 : 0;
     living_voters += member.voter && living ? 1 : 0;
     dependable_voters += member.voter && living && IsDependable(snapshot, member) ? 1 : 0;
-    const bool given_up = policy.automatic && !node.held && !node.restarting &&
-                          std::min(SilenceOf(snapshot, group, member), snapshot.since_pause) >= policy.replace_after;
-    if (!given_up && !node.retiring) {
+    const bool given_up = IsGivenUp(snapshot, policy, group, member);
+    if (member.non_voter) {
+      non_voters.push_back(&member);
+    } else if (!given_up && !node.retiring) {
       staying.push_back(&member);
       staying_learners += member.voter ? 0 : 1;
     } else {

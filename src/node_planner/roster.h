@@ -25,8 +25,12 @@ struct Roster {
   int lost = 0;                        // of the leaving ones: those that do not answer
   std::vector<const Member*> leaving;  // they retire, or have been silent for too long. The silent ones come first
   std::vector<const Member*> staying;
+  std::vector<const Member*> non_voters;  // they are in none of the numbers and lists above
 };
 
+// Whether it retires, or has been silent for too long.
+bool Leaves(const Snapshot& snapshot, const Policy& policy, const Group& group, const Member& member);
+std::vector<NodeIndex> NodesOf(const std::vector<const Member*>& members);
 // Whether its leader and the metadata service both hear from it.
 bool IsLiving(const Snapshot& snapshot, const Member& member);
 // For how long either has not, if its leader does not.

@@ -21,6 +21,7 @@ struct Node {
   uint64_t number = 0;
   Place domain = 0;  // a node that names none has one of its own
   Place host = 0;
+  std::string region;  // empty: it names none
   bool answers = true;
   std::chrono::milliseconds silent{0};
   bool retiring = false;
@@ -43,7 +44,9 @@ struct Member {
   uint64_t replica = 0;
   NodeIndex node = kNoNode;  // kNoNode: it has a process of its own
   Place host = 0;
+  std::string region;  // empty: unknown
   bool voter = true;
+  bool non_voter = false;  // it stays without a vote. Other members without one are learners
   bool leads = false;
   bool answers = true;  // its leader
   bool caught_up = true;
@@ -61,6 +64,7 @@ struct Group {
   bool busy = false;                       // a step is under way, or has just failed
   std::chrono::milliseconds unchanged{0};  // for so long it has had these members
   bool leader_rests = false;               // it has got its leader a short time ago
+  bool leader_bounces = false;             // and a leader that the planner had chosen has given the lead up soon
   bool has_chunks = false;
   bool has_moves = false;  // that have not ended
   Drain drain = Drain::kNone;

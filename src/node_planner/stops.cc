@@ -1,6 +1,7 @@
 #include "node_planner/stops.h"
 
 #include <algorithm>
+#include <functional>
 
 #include "common/strings.h"
 
@@ -55,10 +56,31 @@ std::string WhyNotStop(const Snapshot& snapshot, NodeIndex node) {
     if (CanSpare(snapshot, group, node)) continue;
     if (!group.has_leader) return NameOf(group) + " has no leader";
     for (const Member& member : group.members) {
-      if (member.node == node || (member.voter && IsDependable(snapshot, member))) continue;
+      if (member.node == node || member.non_voter || (member.voter && IsDependable(snapshot, member))) continue;
       return StrCat(NameOf(group), " would lose its majority, because ", TroubleOf(snapshot, member));
     }
     return NameOf(group) + " has too few replicas to continue without it";
+  }
+  return "";
+}
+
+std::string WhyNotStop(Snapshot snapshot, const std::vector<NodeIndex>& nodes) {
+  if (nodes.size() == 1) return WhyNotStop(snapshot, nodes.front());
+  const auto stops = [&](const Member& member) { return std::ranges::count(nodes, member.node) > 0; };
+  for (const Group& group : snapshot.groups) {
+    const auto voters = std::ranges::count(group.members, true, &Member::voter);
+    const auto theirs =
+        std::ranges::count_if(group.members, [&](const Member& one) { return one.voter && stops(one); });
+    if (theirs > 0 && voters - theirs <= voters / 2)
+      return StrCat(NameOf(group), " has ", theirs, " of its ", voters, " voters there");
+  }
+  // Each of them counts as gone, and none as the cause.
+  for (Group& group : snapshot.groups) {
+    std::ranges::stable_partition(group.members, std::not_fn(stops));
+    for (Member& member : group.members) member.caught_up = member.caught_up && !stops(member);
+  }
+  for (const NodeIndex node : nodes) {
+    if (std::string why = WhyNotStop(snapshot, node); !why.empty()) return why;
   }
   return "";
 }

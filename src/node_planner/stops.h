@@ -20,6 +20,9 @@ bool CanSpare(const Snapshot& snapshot, const Group& group, NodeIndex node);
 // Empty: each group can spare the node. Otherwise the reason, for people.
 std::string WhyNotStop(const Snapshot& snapshot, NodeIndex node);
 
+// The same for nodes that stop together.
+std::string WhyNotStop(Snapshot snapshot, const std::vector<NodeIndex>& nodes);
+
 // Empty: an empty directory at this node's address may take its place. Otherwise the reason, for people. The node may only
 // have moved, and its data is then refused, so its groups must not need it.
 std::string WhyNotTakeOver(const Snapshot& snapshot, NodeIndex node);

@@ -200,6 +200,8 @@ class Ownership {
   // ---- entries -------------------------------------------------------------------------------------------------
 
   EntryResult ApplyCreateChunk(const terrane::v1::CreateChunk& entry, Position position);
+  // For IngestSegment.restored_after. If it is allowed, the caller adds the files and reports them to Replace().
+  EntryResult CheckRestoredSegment(const terrane::v1::IngestSegment& entry) const;
   EntryResult ApplyDropCopy(const terrane::v1::DropCopy& entry, Position position);
   EntryResult ApplyDropEmpty(const terrane::v1::DropEmptyCopy& entry, Position position);
   EntryResult ApplyRecertify(const terrane::v1::Recertify& entry, Position position);

@@ -156,6 +156,18 @@ EntryResult Ownership::CheckIngest(const v1::IngestSegment& entry) const {
   return Done(Outcome::kApplied, {});
 }
 
+EntryResult Ownership::CheckRestoredSegment(const v1::IngestSegment& entry) const {
+  const KeyRange range = FromProto(entry.range());
+  const OwnedChunk* const chunk = Find(CopyId(entry.copy_id()), range);
+  if (chunk == nullptr) return RefuseUnknown(CopyId(entry.copy_id()), range);
+  if (chunk->state != ChunkState::kOwned) return RefuseState(*chunk);
+  // Both count on seeing each change.
+  if (chunk->move.id.value() != 0 || chunk->side) return Refuse(Outcome::kConflict, "the chunk moves or splits");
+  if (chunk->digest.documents != storage::FromProto(entry.restored_after()))
+    return Refuse(Outcome::kConflict, "the documents of the chunk have changed");
+  return Done(Outcome::kApplied, {});
+}
+
 EntryResult Ownership::ApplyIngest(const v1::IngestSegment& entry, Position position) {
   EntryResult result = CheckIngest(entry);
   result.position = position;

@@ -43,7 +43,9 @@ absl::StatusOr<Checkpoint> CheckpointFetch::Run(Position at_least, const std::ve
   };
   const ReplicaId sender = sink_.Place().id.empty() && !sink_.ended() ? ReplicaId() : sink_.progress().from;
   if (sender == ReplicaId() || !settled(sender)) {
-    (void)std::ranges::any_of(peers, [&](ReplicaId peer) { return peer != sender && settled(peer); });
+    std::vector<ReplicaId> in_turn = peers;
+    options_.transport->SortNearestFirst(&in_turn);
+    (void)std::ranges::any_of(in_turn, [&](ReplicaId peer) { return peer != sender && settled(peer); });
   }
   TERRANE_RETURN_IF_ERROR(status);
   return sink_.Finish();

@@ -15,6 +15,7 @@
 #include "replication/peer_service.h"
 #include "replication/transport_switch.h"
 #include "rpc/channel.h"
+#include "rpc/distances.h"
 #include "rpc/status.h"
 
 namespace terrane::replication {
@@ -113,6 +114,19 @@ class GrpcTransportImpl : public GrpcTransport {
     auto it = peers_.find(batch.to);
     if (it == peers_.end()) return;
     (urgent ? it->second.urgent : it->second.bulk)->Send(std::move(batch));
+  }
+
+  void SortNearestFirst(std::vector<ReplicaId>* peers) override {
+    std::map<ReplicaId, std::string> addresses;
+    std::vector<std::string> all;
+    for (const std::lock_guard lock(mutex_); const ReplicaId id : *peers) {
+      if (peers_.contains(id)) all.push_back(addresses[id] = peers_.at(id).address);
+    }
+    if (all.size() < 2) return;
+    rpc::AwaitDistances(all);
+    terrane::SortNearestFirst(peers, [&](ReplicaId id) {
+      return addresses.contains(id) ? rpc::KnownDistance(addresses.at(id)) : kUnknownDistance;
+    });
   }
 
   absl::Status FetchCheckpoint(ReplicaId from, Position at_least, CheckpointSink* sink,

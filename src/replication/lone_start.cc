@@ -42,9 +42,11 @@ raft::Entry LoneStartEntry(const raft::Configuration& before, ReplicaId survivor
   SetRecord(&next, survivor,
             {.address = RecordOf(before, survivor).address, .incarnation = incarnation, .group = group});
   for (const ReplicaId lost : next.learners) {
-    SetRecord(
-        &next, lost,
-        {.address = RecordOf(before, lost).address, .incarnation = kNoDirectory, .promote = true, .group = group});
+    SetRecord(&next, lost,
+              {.address = RecordOf(before, lost).address,
+               .incarnation = kNoDirectory,
+               .promote = !IsNonVoter(before, lost),
+               .group = group});
   }
   return {Term(term.value() + kSkippedTerms), Position(last.value() + 1), raft::EntryType::kConfiguration,
           raft::Payload(raft::EncodeConfiguration(next))};

@@ -29,5 +29,9 @@ MemberRecord RecordOf(const raft::Configuration& configuration, raft::ReplicaId 
 uint64_t GroupOf(const raft::Configuration& configuration);
 // Stores it in `configuration`.
 void SetRecord(raft::Configuration* configuration, raft::ReplicaId id, const MemberRecord& record);
+// Whether it is a learner that stays one.
+inline bool IsNonVoter(const raft::Configuration& configuration, raft::ReplicaId id) {
+  return configuration.IsLearner(id) && !RecordOf(configuration, id).promote;
+}
 
 }  // namespace terrane::replication

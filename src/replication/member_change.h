@@ -15,12 +15,15 @@ inline absl::StatusOr<MemberChange> ChangeOf(v1::ReplicaChange change) {
       return MemberChange::kAdd;
     case v1::ADD_PAIRED:
       return MemberChange::kAddPaired;
+    case v1::ADD_NON_VOTER:
+      return MemberChange::kAddNonVoter;
     case v1::PROMOTE:
       return MemberChange::kPromote;
     case v1::REMOVE:
       return MemberChange::kRemove;
     default:
-      return InvalidArgument("unknown kind of change; this version knows ADD, ADD_PAIRED, PROMOTE and REMOVE");
+      return InvalidArgument(
+          "unknown kind of change; this version knows ADD, ADD_PAIRED, ADD_NON_VOTER, PROMOTE and REMOVE");
   }
 }
 

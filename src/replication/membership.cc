@@ -109,6 +109,9 @@ absl::Status Membership::CheckChange(MemberChange change, ReplicaId replica, con
   switch (change) {
     case MemberChange::kAdd:
     case MemberChange::kAddPaired:
+    case MemberChange::kAddNonVoter:
+      if (change == MemberChange::kAddNonVoter && state_level < kVersion02Level)
+        return FailedPrecondition("non-voters need feature level ", kVersion02Level, " (terrane upgrade finish)");
       if (replica == ReplicaId()) return InvalidArgument("replicas are counted from 1");
       if (current.Contains(replica)) {
         const std::string known = AddressOf(replica);
@@ -122,7 +125,7 @@ absl::Status Membership::CheckChange(MemberChange change, ReplicaId replica, con
       SetRecord(next, replica,
                 {.address = address,
                  .incarnation = 0,
-                 .promote = true,
+                 .promote = change != MemberChange::kAddNonVoter,
                  .paired = change == MemberChange::kAddPaired,
                  .group = GroupOf(current)});
       return absl::OkStatus();
@@ -168,7 +171,7 @@ std::optional<raft::Configuration> Membership::WithNewDirectory(ReplicaId id, co
   SetRecord(&next, id,
             {.address = before.address,
              .incarnation = start.incarnation,
-             .promote = true,
+             .promote = !IsNonVoter(core_.configuration(), id),
              .paired = before.paired,
              .group = before.group});
   return next;

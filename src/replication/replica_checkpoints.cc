@@ -64,7 +64,7 @@ void Replica::DriveCopyLocked(MonotonicTime now) {
   });
 }
 
-// Followers come first and the leader last, because the leader has the most work.
+// Among equally near peers, followers come first and the leader last, because the leader has the most work.
 std::vector<ReplicaId> Replica::FetchPeersLocked() const {
   const ReplicaId leader = core_.leader();
   std::vector<ReplicaId> peers;
@@ -73,6 +73,9 @@ std::vector<ReplicaId> Replica::FetchPeersLocked() const {
       peers.push_back(id);
     }
   };
+  for (ReplicaId id : core_.configuration().learners) {
+    if (IsNonVoter(core_.configuration(), id)) add(id);
+  }
   for (ReplicaId id : core_.configuration().voters) add(id);
   for (const Member& member : options_.members) add(member.replica);
   if (leader != ReplicaId() && leader != options_.identity.replica) peers.push_back(leader);

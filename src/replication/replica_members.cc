@@ -14,6 +14,7 @@ std::string_view NameOf(MemberChange change) {
   switch (change) {
     case MemberChange::kAdd:
     case MemberChange::kAddPaired:
+    case MemberChange::kAddNonVoter:
       return "add";
     case MemberChange::kPromote:
       return "promote";
@@ -40,6 +41,7 @@ std::vector<MemberStatus> Replica::Members() const {
       member.replica = id;
       member.address = membership_.AddressOf(id);
       member.voter = configuration.IsVoter(id);
+      member.non_voter = IsNonVoter(configuration, id);
       member.leads = core_.leader() == id;
       member.feature_level = membership_.LevelOf(id);
       member.group = group;
@@ -195,7 +197,7 @@ void Replica::ChangeMember(MemberChange change, ReplicaId replica, const std::st
     status = Unavailable("this replica does not lead ", options_.identity.group);
     return answer();
   }
-  const bool adds = change == MemberChange::kAdd || change == MemberChange::kAddPaired;
+  const bool adds = change != MemberChange::kPromote && change != MemberChange::kRemove;
   if (options_.transport == nullptr && adds) {
     status = FailedPrecondition("this replica was started without a way to talk to others (--cluster is missing)");
     return answer();

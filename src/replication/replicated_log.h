@@ -83,7 +83,8 @@ enum class MemberChange {
   // As a learner; the leader makes it a voter together with another such learner, so that the number of voters stays
   // odd. A second voter alone would only make the group weaker.
   kAddPaired,
-  kPromote,  // makes a learner a voter now
+  kAddNonVoter,  // as a learner that stays one
+  kPromote,      // makes a learner a voter now
   kRemove,
 };
 
@@ -92,6 +93,7 @@ struct MemberStatus {
   ReplicaId replica;
   std::string address;
   bool voter = false;
+  bool non_voter = false;  // a learner that stays one
   bool leads = false;
   Position match;         // its log is known to equal the leader's up to here
   Position applied;       // as it reported

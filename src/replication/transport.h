@@ -111,6 +111,9 @@ class Transport {
   // batch if the peer does not answer or its queue is full; Raft sends the messages again.
   virtual void Send(PeerBatch batch, bool urgent) = 0;
 
+  // Equally near peers keep their order. May block for a moment.
+  virtual void SortNearestFirst(std::vector<ReplicaId>* /*peers*/) {}
+
   // Reads a stream of a checkpoint at `at_least` or later from `from`, beginning at sink->Place(). Blocks. OK: the
   // stream has ended in order, perhaps before the checkpoint. kCancelled: soon after `*cancelled` became true. Other errors come from the sink, or say why
   // the peer sent no more.

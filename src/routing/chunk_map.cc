@@ -14,7 +14,11 @@ ChunkRoute FromChunk(const v1::Chunk& chunk) {
 
 ShardEndpoints FromShard(const v1::Shard& shard) {
   ShardEndpoints endpoints;
-  for (const auto& replica : shard.replicas()) endpoints.replicas.push_back(replica.endpoint());
+  for (const auto& replica : shard.replicas()) {
+    endpoints.replicas.push_back(replica.endpoint());
+    const auto region = shard.regions().find(replica.replica_id());
+    endpoints.regions.push_back(region == shard.regions().end() ? "" : region->second);
+  }
   endpoints.leader = shard.leader_endpoint();
   return endpoints;
 }

@@ -40,7 +40,8 @@ struct CollectionRoutes {
 
 struct ShardEndpoints {
   std::vector<std::string> replicas;
-  std::string leader;  // as last heard; may be empty
+  std::string leader;                // as last heard; may be empty
+  std::vector<std::string> regions;  // like `replicas`; an empty one is unknown
 };
 
 class ChunkMap {

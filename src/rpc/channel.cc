@@ -107,7 +107,7 @@ std::shared_ptr<grpc::Channel> MakeChannel(const std::string& endpoint, const Ch
     address = TargetOf(ip_addresses, address.substr(address.rfind(':') + 1));
     arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, endpoint);
   }
-  if (address != endpoint && !options.tls.empty()) {
+  if (address != endpoint && options.tls.encrypts_calls()) {
     arguments.SetSslTargetNameOverride(endpoint.substr(0, endpoint.rfind(':')));
   }
   auto interceptors = TimesOfClient(options.hybrid_clock);

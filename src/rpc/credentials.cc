@@ -122,7 +122,7 @@ absl::StatusOr<TlsPem> ReadTls(const TlsFiles& files) {
 }
 
 absl::StatusOr<std::shared_ptr<const frames::Tls>> TlsOfClient(const TlsFiles& files) {
-  if (files.empty()) return nullptr;
+  if (!files.encrypts_calls()) return nullptr;
   return FollowFiles(files, frames::Tls::ForClient);
 }
 
@@ -169,9 +169,9 @@ absl::Status CheckListenAddress(std::string_view address, const TlsFiles& tls, b
   if (!tls.empty() && (tls.certificate.empty() || tls.key.empty())) {
     return InvalidArgument("TLS needs both a certificate and its key");
   }
-  if (tls.empty() && !insecure && !IsLoopback(address)) {
-    return InvalidArgument("listening on ", address,
-                           " would put unencrypted data on the network; configure TLS, or say --insecure");
+  if (!tls.is_required() && !insecure && !IsLoopback(address)) {
+    return InvalidArgument("listening on ", address, " would put unencrypted data on the network; ",
+                           tls.empty() ? "configure TLS" : "use --tls-mode require", ", or say --insecure");
   }
   return absl::OkStatus();
 }

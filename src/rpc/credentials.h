@@ -20,13 +20,26 @@ enum class ClientCertificates {
   kIgnored,   // all; no certificate is requested
 };
 
+// The steps by which a running cluster switches TLS on. Processes in neighbouring steps can talk to each other.
+enum class TlsMode {
+  kAllow,    // accepts both kinds of connections, and opens unencrypted ones
+  kPrefer,   // accepts both kinds, and opens encrypted ones
+  kRequire,  // only encrypted ones
+};
+
 // Paths of PEM files.
 struct TlsFiles {
   std::string certificate;  // this process's certificate, followed by its chain; required for servers
   std::string key;
   std::string ca;  // certificates of the CAs to trust
   ClientCertificates clients = ClientCertificates::kRequired;
+  TlsMode mode = TlsMode::kRequire;
   bool empty() const { return certificate.empty() && key.empty() && ca.empty(); }
+  // Whether the connections that this process opens are encrypted.
+  bool encrypts_calls() const { return !empty() && mode != TlsMode::kAllow; }
+  // Whether those that it accepts are.
+  bool is_required() const { return !empty() && mode == TlsMode::kRequire; }
+  bool accepts_both() const { return !empty() && mode != TlsMode::kRequire; }
 };
 
 // The contents of the files.

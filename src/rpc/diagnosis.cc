@@ -280,7 +280,7 @@ absl::Status Diagnose(const std::string& endpoint, const TlsFiles& tls, millisec
     Socket socket;
     error = socket.Connect(*one, limit);
     if (error != 0) continue;
-    return tls.empty() ? DiagnosePlain(socket, *one, limit) : DiagnoseTls(socket, tls, host_of(endpoint));
+    return tls.encrypts_calls() ? DiagnoseTls(socket, tls, host_of(endpoint)) : DiagnosePlain(socket, *one, limit);
   }
   if (error == ECONNREFUSED) return Unavailable("cannot connect: connection refused");
   if (error == ETIMEDOUT) return Unavailable("the machine does not answer");

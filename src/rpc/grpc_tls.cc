@@ -83,7 +83,7 @@ absl::StatusOr<std::shared_ptr<grpc::ServerCredentials>> CredentialsOfServer(con
 }
 
 absl::StatusOr<std::shared_ptr<grpc::ChannelCredentials>> CredentialsOfChannel(const TlsFiles& tls) {
-  if (tls.empty()) return grpc::InsecureChannelCredentials();
+  if (!tls.encrypts_calls()) return grpc::InsecureChannelCredentials();
   TERRANE_RETURN_IF_ERROR(ReadTls(tls).status());
   grpc::experimental::TlsChannelCredentialsOptions options;
   options.set_certificate_provider(WatcherOf(tls));

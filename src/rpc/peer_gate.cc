@@ -22,6 +22,7 @@ constexpr unsigned kMetadataNodes = BitOf(Holder::kMetadata);
 constexpr auto kInternalMethods = std::to_array<std::pair<std::string_view, unsigned>>({
     {"ShardDocuments/", kProxies},
     {"ShardBackup/", kProxies},
+    {"ShardBackupJobs/", kProxies},
     {"ShardChanges/", kProxies},
     {"ChangeSources/", kProxies},
     {"WorkloadReports/", kProxies},
@@ -65,7 +66,7 @@ unsigned CallersOf(std::string_view method, Holder own) {
 }  // namespace
 
 bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
-  if (!origin.certificate) return own_ == Holder::kUnnamed && bindings_.admits_any();
+  if (!origin.certificate) return admits_without_certificate_ || (own_ == Holder::kUnnamed && bindings_.admits_any());
   if (origin.certificate->holder == Holder::kUnnamed) return bindings_.Admits(*origin.certificate);
   return (BitOf(origin.certificate->holder) & (callers | BitOf(Holder::kNode))) != 0;
 }

@@ -25,6 +25,9 @@ class PeerGate final : public frames::Gate {
         shard_(std::move(shard)),
         bindings_(*bindings) {}
 
+  // While a cluster switches TLS on. Call it before the first request.
+  void AdmitPeersWithoutCertificate() { admits_without_certificate_ = true; }
+
   bool Ready(const frames::Arrival& arrival) const override;
   void AwaitReady(const frames::Call& call, const frames::Done& done) override { next_->AwaitReady(call, done); }
   absl::Status Enter(const frames::Arrival& arrival, frames::Call* call) override;
@@ -44,6 +47,7 @@ class PeerGate final : public frames::Gate {
   const std::string cluster_;
   const std::function<std::string()> shard_;
   PeerBindings& bindings_;
+  bool admits_without_certificate_ = false;
 };
 
 }  // namespace terrane::rpc

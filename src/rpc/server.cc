@@ -91,24 +91,29 @@ void SetArguments(grpc::ServerBuilder& builder) {
 
 }  // namespace
 
-// Opens the port itself, and gives gRPC the connections that do not begin with frames.
+using Acceptor = grpc::experimental::ExternalConnectionAcceptor;
+
+// Opens the port itself, and gives gRPC the connections that do not begin with frames. `unencrypted` takes those without
+// TLS if the server accepts both kinds, and is null otherwise.
 absl::StatusOr<std::unique_ptr<frames::Server>> ServeFrames(const ServerOptions& options, frames::OpenPort port,
-                                                            frames::Gate* gate, frames::Server* feeds,
-                                                            grpc::experimental::ExternalConnectionAcceptor* others) {
-  frames::ServerOptions server{.loops = options.loops,
-                               .methods = options.methods,
-                               .gate = gate,
-                               .hybrid_clock = options.hybrid_clock,
-                               .counter = options.counter,
-                               .tls = nullptr,
-                               .pass_on =
-                                   [others](int listener, int connection) {
-                                     grpc::experimental::ExternalConnectionAcceptor::NewConnectionParameters parameters;
-                                     parameters.listener_fd = listener;
-                                     parameters.fd = connection;
-                                     others->HandleNewConnection(&parameters);
-                                   },
-                               .feeds = feeds};
+                                                            frames::Gate* gate, frames::Server* feeds, Acceptor* others,
+                                                            Acceptor* unencrypted) {
+  frames::ServerOptions server{
+      .loops = options.loops,
+      .methods = options.methods,
+      .gate = gate,
+      .hybrid_clock = options.hybrid_clock,
+      .counter = options.counter,
+      .tls = nullptr,
+      .also_unencrypted = options.tls.accepts_both(),
+      .pass_on =
+          [=](int listener, int connection, bool begins_with_tls) {
+            Acceptor::NewConnectionParameters parameters;
+            parameters.listener_fd = listener;
+            parameters.fd = connection;
+            (begins_with_tls || unencrypted == nullptr ? others : unencrypted)->HandleNewConnection(&parameters);
+          },
+      .feeds = feeds};
   TERRANE_ASSIGN_OR_RETURN(server.tls, TlsOfServer(options.tls));
   return std::make_unique<frames::Server>(std::move(server), std::move(port.sockets));
 }
@@ -125,7 +130,8 @@ struct Server::Impl {
   UnknownMethods unknown_methods;
   std::unique_ptr<PeerGate> gate;  // null: only this process reaches the server
   std::shared_ptr<grpc::ServerCredentials> credentials;
-  std::unique_ptr<grpc::experimental::ExternalConnectionAcceptor> acceptor;  // null: gRPC has the port
+  std::unique_ptr<Acceptor> acceptor;  // null: gRPC has the port
+  std::unique_ptr<Acceptor> acceptor_without_tls;
   // Feeds have a loop to themselves, so that requests cannot delay a heartbeat.
   std::unique_ptr<frames::Loops> loop_of_feeds;
   std::unique_ptr<frames::Server> feeds;
@@ -168,12 +174,13 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   if (listens) {
     impl->gate = std::make_unique<PeerGate>(HolderOf(options.tls), options.gate, options.serves_applications,
                                             options.cluster, options.shard);
+    if (options.tls.accepts_both()) impl->gate->AdmitPeersWithoutCertificate();
   }
   interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
   builder.experimental().SetInterceptorCreators(std::move(interceptors));
   frames::FeedReceiver* const receiver = FeedReceiverAmong(services);
-  const bool shares =
-      listens && (options.methods != nullptr || receiver != nullptr) && !options.address.starts_with("unix:");
+  const bool shares = listens && (options.methods != nullptr || receiver != nullptr || options.tls.accepts_both()) &&
+                      !options.address.starts_with("unix:");
   frames::OpenPort port;
   if (shares) {
     absl::StatusOr<frames::OpenPort> opened = frames::Listen(options.address);
@@ -182,6 +189,10 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
     impl->port = port.port;
     using Kind = grpc::ServerBuilder::experimental_type::ExternalConnectionType;
     impl->acceptor = builder.experimental().AddExternalConnectionAcceptor(Kind::FROM_FD, credentials);
+    if (options.tls.accepts_both()) {
+      impl->acceptor_without_tls =
+          builder.experimental().AddExternalConnectionAcceptor(Kind::FROM_FD, grpc::InsecureServerCredentials());
+    }
   } else if (listens) {
     builder.AddListeningPort(options.address, credentials, &impl->port);
   }
@@ -193,8 +204,9 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
   }
   if (auto* const health = impl->server->GetHealthCheckService(); health != nullptr)
     health->SetServingStatus(options.serving && !options.starting);
-  if (shares && receiver != nullptr) {
+  if (shares && (receiver != nullptr || options.methods == nullptr))
     impl->loop_of_feeds = std::make_unique<frames::Loops>("feeds", 1);
+  if (shares && receiver != nullptr) {
     frames::ServerOptions feeds{.loops = impl->loop_of_feeds.get(),
                                 .gate = impl->gate.get(),
                                 .serve = std::bind_front(frames::ServeFeed, receiver)};
@@ -205,7 +217,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
     ServerOptions of_frames = options;
     if (options.methods == nullptr) of_frames.loops = impl->loop_of_feeds.get();
     TERRANE_ASSIGN_OR_RETURN(impl->frames, ServeFrames(of_frames, std::move(port), impl->gate.get(), impl->feeds.get(),
-                                                       impl->acceptor.get()));
+                                                       impl->acceptor.get(), impl->acceptor_without_tls.get()));
   }
   impl->address = impl->port == 0 ? options.address
                                   : StrCat(options.address.substr(0, options.address.rfind(':')), ":", impl->port);

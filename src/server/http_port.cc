@@ -31,7 +31,7 @@ absl::Status HttpPort::Listen(const CommonSettings& common) {
   own_names_ = {"localhost", address, common.listen};
   if (utsname machine = {}; uname(&machine) == 0) own_names_.emplace_back(machine.nodename);
   on_loopback_ = rpc::IsLoopback(address);
-  encrypted_ = !common.tls.empty();
+  encrypted_ = common.tls.is_required();
   metrics_need_certificate_ = common.needs_certificate_or_login;
   absl::StatusOr<std::unique_ptr<web::HttpServer>> server = Unavailable("--listen has this port");
   const std::string port = address.substr(address.rfind(':') + 1);

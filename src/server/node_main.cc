@@ -19,14 +19,16 @@ namespace {
 // A new cluster is not opened to the network without TLS and users, unless the operator says so.
 absl::Status CheckProtected(const terrane::server::CommonSettings& common, const std::string& mongo_listen,
                             bool has_admin) {
-  if (common.insecure || (!common.tls.empty() && has_admin)) return absl::OkStatus();
+  if (common.insecure || (common.tls.is_required() && has_admin)) return absl::OkStatus();
   for (const std::string& address : {common.listen, mongo_listen, common.http_listen}) {
     if (address.find(':') == std::string::npos || terrane::rpc::IsLoopback(address)) continue;
     return terrane::InvalidArgument(
         "listening on ", address, " would open a new cluster to the network without ",
-        common.tls.empty() ? "TLS (terrane certificates create; --tls-certificate, --tls-key, --tls-ca)" : "",
-        common.tls.empty() && !has_admin ? " and without " : "", has_admin ? "" : "users (--admin-password-file FILE)",
-        "; configure that, or say --insecure");
+        common.tls.empty()          ? "TLS (terrane certificates create; --tls-certificate, --tls-key, --tls-ca)"
+        : common.tls.accepts_both() ? "--tls-mode require"
+                                    : "",
+        !common.tls.is_required() && !has_admin ? " and without " : "",
+        has_admin ? "" : "users (--admin-password-file FILE)", "; configure that, or say --insecure");
   }
   return absl::OkStatus();
 }
@@ -43,6 +45,7 @@ int main(int argc, char** argv) {
   CommandLine line("terrane serve", "A node of Terrane: metadata service, one shard and a proxy in one process",
                    VersionLine("terrane-node"));
   common.Define(&line);
+  common.DefineRegion(&line);
   line.Add("advertise", &options.advertise, "host:port at which other nodes reach this one; empty: found by itself");
   line.Add("join", &options.join,
            "Address of any node of the cluster, to join it or to find it after addresses have changed. With a list, an "
@@ -116,6 +119,7 @@ int main(int argc, char** argv) {
     options.listen = common.listen;
     options.tls = common.tls;
     options.insecure = common.insecure;
+    options.shard_server.region = options.proxy.region = common.region;
     options.metadata.timeouts = timeouts;
     options.metadata.balances_new_cluster = true;
     options.shard_server.timeouts = timeouts;

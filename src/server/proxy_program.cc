@@ -13,6 +13,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
   proxy::ProxyServerOptions options;
   CommandLine line("terrane-proxy", "The stateless query router of Terrane", VersionLine("terrane-proxy"));
   common.Define(&line);
+  common.DefineRegion(&line);
   line.Add("metadata", &options.metadata, "Endpoints of the metadata service: host:port,...");
   line.Require("metadata");
   DefineProxyLimits(&line, &options);
@@ -29,6 +30,7 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
     options.listen = common.listen;
     options.directory = common.directory;
     options.feature_level = static_cast<uint32_t>(feature_level);
+    options.region = common.region;
     options.tls = common.tls;
     options.insecure = common.insecure;
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));

@@ -20,6 +20,7 @@
 #include "common/endpoint.h"
 #include "common/logging.h"
 #include "common/machine_cores.h"
+#include "common/region_names.h"
 #include "common/version.h"
 #include "geo/library.h"
 #include "rpc/address_map.h"
@@ -155,6 +156,17 @@ void CommonSettings::Define(CommandLine* line) {
   };
   line->Add("tls-auth-clients", "yes", take_clients,
             "With tls-ca: whether clients must have a certificate: yes, optional (checked if there is one) or no");
+  const auto take_mode = [this](const std::string& text) {
+    const std::map<std::string, rpc::TlsMode> choices = {
+        {"allow", rpc::TlsMode::kAllow}, {"prefer", rpc::TlsMode::kPrefer}, {"require", rpc::TlsMode::kRequire}};
+    const auto choice = choices.find(text);
+    if (choice == choices.end()) return "\"" + text + "\" is none of allow, prefer, require";
+    tls.mode = choice->second;
+    names_tls_mode = true;
+    return std::string();
+  };
+  line->Add("tls-mode", "require", take_mode,
+            "The steps to switch TLS on: allow (accepts it), prefer (also uses it) and require (accepts nothing else)");
   line->Add("insecure", &insecure, "Allow listening beyond loopback without TLS; for terrane serve also without users");
   const auto take_http = [this](const std::string& address) {
     http_listen = address;
@@ -171,10 +183,18 @@ void CommonSettings::Define(CommandLine* line) {
             "For tests: file, relative to DIR, by which a test makes the wall clock jump");
 }
 
+void CommonSettings::DefineRegion(CommandLine* line) {
+  const auto take = [this](const std::string& name) {
+    region = name;
+    return name.empty() ? std::string() : std::string(MessageOf(CheckRegionName(name)));
+  };
+  line->Add("region", "", take, "The site of this machine, such as eu-west. Reads prefer replicas there");
+}
+
 void CommonSettings::AllowLoginsWithoutCertificate() {
   if (names_client_certificates || tls.ca.empty() || rpc::HolderOf(tls) == frames::Holder::kUnnamed) return;
   tls.clients = rpc::ClientCertificates::kOptional;
-  needs_certificate_or_login = true;
+  needs_certificate_or_login = tls.is_required();
 }
 
 void DefineTimeouts(CommandLine* line, replication::Timeouts* timeouts) {
@@ -304,6 +324,8 @@ int Serve(const std::string& program, const CommonSettings& settings,
   const CertificateWatch certificate(settings.tls);
   HttpPort http;
   absl::Status prepared = CheckOwnCertificate(program, settings.tls);
+  if (settings.names_tls_mode && settings.tls.empty())
+    prepared = InvalidArgument("--tls-mode needs --tls-certificate, --tls-key and --tls-ca");
   if (prepared.ok()) prepared = ShiftClockForTests(settings);
   if (prepared.ok() && check) prepared = check();
   if (prepared.ok()) prepared = OpenPeerBindings(settings);

@@ -27,6 +27,7 @@ struct CommonSettings {
   std::string listen_default;  // for --help, if `listen` is empty
   std::string log_level = "info";
   std::string log_file;
+  std::string region;
   rpc::TlsFiles tls;
   std::string tls_peers;  // see rpc::PeerBindings
   bool insecure = false;
@@ -36,12 +37,15 @@ struct CommonSettings {
   std::vector<std::string> http_names;
   std::chrono::milliseconds stop_grace{5000};
   std::chrono::milliseconds test_clock_offset{0};
-  std::string test_clock_jump;              // a file in `directory` (common/clock_jump.h); empty: none
-  bool names_client_certificates = false;   // tls-auth-clients is given
+  std::string test_clock_jump;             // a file in `directory` (common/clock_jump.h); empty: none
+  bool names_client_certificates = false;  // tls-auth-clients is given
+  bool names_tls_mode = false;
   bool needs_certificate_or_login = false;  // see ProxyServerOptions
   bool rotates_log_by_signal = false;       // SIGUSR1
 
   void Define(CommandLine* line);
+  // For a process with a proxy or a shard.
+  void DefineRegion(CommandLine* line);
   // For a process with a proxy, after the settings are read. If its certificate says what it is for, its peers are known by
   // theirs. Then clients with a password need no certificate, unless tls-auth-clients says so.
   void AllowLoginsWithoutCertificate();

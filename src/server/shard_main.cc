@@ -15,6 +15,7 @@ int main(int argc, char** argv) {
   shard::ShardServerOptions options;
   CommandLine line("terrane-shard", "One replica of one shard of Terrane", VersionLine("terrane-shard"));
   common.Define(&line);
+  common.DefineRegion(&line);
   group.Define(&line);
   line.Add("name", &options.shard, "Name of the shard: s1");
   line.Require("name");
@@ -46,6 +47,7 @@ int main(int argc, char** argv) {
     options.advertise = group.advertise;
     options.cluster = group.cluster;
     options.replica = ReplicaId(static_cast<uint64_t>(group.replica));
+    options.region = common.region;
     options.tls = common.tls;
     options.insecure = common.insecure;
     options.timeouts = group.timeouts;

@@ -4,9 +4,35 @@
 
 #include <algorithm>
 
+#include "common/hybrid_clock.h"
 #include "common/status.h"
+#include "common/time_text.h"
 
 namespace terrane::shard {
+namespace {
+
+absl::Status CheckOplogReaches(const storage::ReadView& view, uint64_t time) {
+  const Position first = view.FirstOplogPosition();
+  if (first.value() <= 1) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const auto cursor, view.Oplog(first));
+  TERRANE_RETURN_IF_ERROR(cursor->status());
+  if (!cursor->Valid()) return absl::OutOfRangeError("its oplog is empty");
+  TERRANE_ASSIGN_OR_RETURN(const uint64_t oldest, TimeOfEntry(*cursor));
+  if (oldest <= time) return absl::OkStatus();
+  return MakeStatus(absl::StatusCode::kOutOfRange, "its oldest change is from ", UtcText(WallOfHybrid(oldest)),
+                    " (see the settings keep-changes and keep-changes-bytes)");
+}
+
+}  // namespace
+
+EntryTimes TimesOf(const v1::OplogEntry& entry) {
+  return {entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time(), entry.later_times()};
+}
+
+absl::Status ParseOplogEntry(std::string_view bytes, Position position, v1::OplogEntry* entry) {
+  if (entry->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return absl::OkStatus();
+  return DataLoss("oplog entry ", position.value(), " cannot be read");
+}
 
 absl::StatusOr<uint64_t> TimeOfEntry(const storage::OplogCursor& cursor) {
   // Protobuf writes fields in the order of their numbers, and the time is field 1. It leaves out a time of 0.
@@ -39,6 +65,17 @@ absl::StatusOr<Position> PositionOfTime(const storage::ReadView& view, uint64_t 
     }
   }
   return Position(low);
+}
+
+absl::StatusOr<std::unique_ptr<storage::OplogCursor>> OplogFromTime(const storage::ReadView& view, uint64_t time) {
+  TERRANE_ASSIGN_OR_RETURN(const Position next, PositionOfTime(view, time));
+  // The entry before it may have later times.
+  const Position start =
+      std::max(Position(std::max<uint64_t>(next.value(), 1) - 1), std::min(next, view.FirstOplogPosition()));
+  TERRANE_ASSIGN_OR_RETURN(auto cursor, view.Oplog(start));
+  // After the search, because the oplog may be trimmed at any moment.
+  TERRANE_RETURN_IF_ERROR(CheckOplogReaches(view, time));
+  return cursor;
 }
 
 }  // namespace terrane::shard

@@ -71,6 +71,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddServeCommand(root, cli);
   AddInitCommand(root, cli);
   AddNodeCommands(root, cli);
+  AddRegionCommands(root, cli);
   AddClusterCommands(root, cli);
   AddStatusCommands(root, cli);
   AddCollectionCommands(root, cli);

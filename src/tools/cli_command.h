@@ -80,6 +80,7 @@ void AddConnectionOptions(Command& root, Cli& cli);
 void AddServeCommand(Command& root, Cli& cli);
 void AddInitCommand(Command& root, Cli& cli);
 void AddNodeCommands(Command& root, Cli& cli);
+void AddRegionCommands(Command& root, Cli& cli);
 void AddClusterCommands(Command& root, Cli& cli);
 void AddStatusCommands(Command& root, Cli& cli);
 void AddDiagnoseCommand(Command& root, Cli& cli);

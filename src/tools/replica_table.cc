@@ -16,7 +16,7 @@ std::string WholeTimeText(int64_t ms) {
 std::string ReplicaRole(const v1::ReplicaView& view) {
   if (!view.answers()) return "silent";
   if (view.leader()) return "leader";
-  return view.learner() ? "learner" : "follower";
+  return view.non_voter() ? "non-voter" : view.learner() ? "learner" : "follower";
 }
 
 std::string ReplicaClock(const v1::ReplicaCondition& condition) {

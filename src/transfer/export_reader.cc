@@ -107,6 +107,8 @@ bool FilterEntry(const v1::ReadOplogRequest& request, const KeyRange& range, v1:
   auto outside = [&](const v1::Change& change) { return !range.Contains(change.shard_key()); };
   changes->erase(std::remove_if(changes->begin(), changes->end(), outside), changes->end());
   if (entry->has_fence() && !FromProto(entry->fence().range()).Overlaps(range)) entry->clear_fence();
+  if (entry->ingest().has_restored_after() && !FromProto(entry->ingest().range()).Overlaps(range))
+    entry->clear_ingest();
   entry->clear_moved();
   entry->clear_notes();
   return !changes->empty() || entry->has_fence() || entry->has_ingest();

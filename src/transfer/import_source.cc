@@ -9,6 +9,7 @@
 
 #include "common/status.h"
 #include "rpc/channel.h"
+#include "rpc/distances.h"
 #include "rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 #include "transfer/source_choice.h"
@@ -62,6 +63,10 @@ class GrpcImportSource final : public ImportSource {
 
   absl::Status ReadSegment(const v1::ReadSegmentRequest& request,
                            const std::function<absl::Status(v1::SegmentBatch*)>& on_batch) override {
+    std::unique_lock lock(mutex_);
+    const std::vector<std::string> endpoints = choice_.endpoints();
+    lock.unlock();
+    if (endpoints.size() > 1) rpc::AwaitDistances(endpoints);
     return Stream<v1::SegmentBatch>(
         [&](v1::ShardExport::Stub& stub, grpc::ClientContext* context, grpc::CompletionQueue* queue) {
           return stub.AsyncReadSegment(context, request, queue, nullptr);
@@ -137,7 +142,7 @@ class GrpcImportSource final : public ImportSource {
       } else {
         SourceChoice& choice = source_->choice_;
         const SourceChoice::Choice chosen =
-            kind_ == Kind::kFence ? choice.ForFence() : choice.ForBulk(Clock::System()->Now());
+            kind_ == Kind::kFence ? choice.ForFence() : choice.ForBulk(Clock::System()->Now(), rpc::KnownDistance);
         endpoint_ = chosen.endpoint;
         if (endpoint_.empty()) {
           status_ = Unavailable("no replica of the source is known");

@@ -61,11 +61,21 @@ std::optional<std::pair<CopyId, Position>> BuildOf(std::string_view name) {
   return std::pair(CopyId(copy), Position(build));
 }
 
+// The file of a restore begins like "c20-t5-": copy, and the term in which an entry may name it.
+std::optional<std::pair<CopyId, Term>> RestoreOf(std::string_view name) {
+  uint32_t copy = 0;
+  uint64_t term = 0;
+  if (!TakePart(&name, 'c', &copy) || !TakePart(&name, 't', &term)) return std::nullopt;
+  return std::pair(CopyId(copy), Term(term));
+}
+
 // The name comes from the network and becomes part of a path.
 absl::Status CheckName(CopyId copy, std::string_view name) {
   const auto owner = OwnerOf(name);
   const auto build = BuildOf(name);
-  const bool is_of_copy = (owner && owner->copy == copy) || (build && build->first == copy);
+  const auto restore = RestoreOf(name);
+  const bool is_of_copy =
+      (owner && owner->copy == copy) || (build && build->first == copy) || (restore && restore->first == copy);
   if (is_of_copy && name.find('/') == std::string_view::npos && name.ends_with(".sst")) {
     return absl::OkStatus();
   }
@@ -73,6 +83,10 @@ absl::Status CheckName(CopyId copy, std::string_view name) {
 }
 
 }  // namespace
+
+std::string LabelOfRestoredSegment(Term term) {
+  return StrCat("t", term.value());
+}
 
 bool IsGarbage(const Ownership& ownership, std::string_view file_name) {
   const auto owner = OwnerOf(file_name);
@@ -243,8 +257,10 @@ absl::Status SegmentFiles::Provide(CopyId copy, std::span<const SegmentFile> fil
     absl::Status status;
     for (const SegmentFile& file : files) {
       if (options_.store->HasSegmentFile(file)) continue;
-      const std::vector<PeerReplica> peers = options_.peers->Others();
+      std::vector<PeerReplica> peers = options_.peers->Others();
       if (peers.empty()) return absl::OkStatus();
+      if (options_.distance_of)
+        SortNearestFirst(&peers, [this](const PeerReplica& peer) { return options_.distance_of(peer.endpoint); });
       int64_t fetched = 0;
       status = Obtain(copy, file, peers, &fetched);
       if (!status.ok()) break;
@@ -374,7 +390,9 @@ void SegmentFiles::Tidy() {
   }
   // Read the ownership first. The store checks each file later, so it sees the files that an entry adds meanwhile.
   const std::shared_ptr<const Ownership> ownership = options_.ownership();
+  const Term term = options_.applied_term ? options_.applied_term() : Term();
   options_.store->RemoveSegmentFiles([&](std::string_view name) {
+    if (const auto restore = RestoreOf(name)) return restore->second < term;
     const auto build = BuildOf(name);
     if (!build) return IsGarbage(*ownership, name);
     return options_.build_has_ended && options_.build_has_ended(build->first, build->second);

@@ -23,6 +23,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/clock.h"
+#include "common/distance.h"
 #include "common/executor.h"
 #include "ownership/ownership.h"
 #include "storage/store.h"
@@ -47,6 +48,9 @@ class SegmentFiles {
     std::function<bool(std::string_view name)> is_pending;
     // Whether this replica has applied the last entry that can name a file of the index build. Null: never.
     std::function<bool(CopyId, Position build)> build_has_ended;
+    // The term of the last entry that this replica has applied. Null: unknown.
+    std::function<Term()> applied_term;
+    DistanceOf distance_of;                         // of peers; null: all are equally near
     std::chrono::milliseconds hold_timeout{10000};  // how long to wait for a majority
     // If all peers that answer lack a file, the others are waited for this long.
     std::chrono::milliseconds patience{3000};
@@ -108,6 +112,9 @@ class SegmentFiles {
   std::map<ReplicaId, std::pair<Position, MonotonicTime>> applied_;  // as peers last answered; used by Tidy only
   std::unique_ptr<Executor> holders_;  // runs calls of HoldSegment; declared last, so that it ends first
 };
+
+// For Store::NewSegment, when the leader of this term restores a backup.
+std::string LabelOfRestoredSegment(Term term);
 
 // Whether a segment file that was never added to the store can be removed: its copy is no longer being imported, or its
 // attempt has ended. Files of unknown copies are kept, because this replica may lag behind. Pure.

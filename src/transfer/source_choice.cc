@@ -30,17 +30,25 @@ bool SourceChoice::Free(const std::string& endpoint, MonotonicTime now) const {
   return found == penalties_.end() || found->second.until <= now;
 }
 
-SourceChoice::Choice SourceChoice::ForBulk(MonotonicTime now) {
+SourceChoice::Choice SourceChoice::ForBulk(MonotonicTime now, const DistanceOf& distance_of) {
   if (endpoints_.empty()) return {};
-  if (!follower_.empty() && Free(follower_, now)) return {follower_, true};
+  std::map<std::string, Distance> free;
+  Distance nearest = kUnknownDistance;
+  for (const std::string& endpoint : endpoints_) {
+    if (!Free(endpoint, now)) continue;
+    nearest =
+        std::min(nearest, free[endpoint] = distance_of && endpoints_.size() > 1 ? distance_of(endpoint) : Distance(0));
+  }
+  std::erase_if(free, [nearest](const auto& one) { return !IsAsNear(one.second, nearest); });
+  if (free.contains(follower_)) return {follower_, true};
   follower_.clear();
   // Begin at the end of the list, so that the next leader is probably not the replica that is busy with this import.
   for (size_t i = endpoints_.size(); i-- > 1;) {
-    if (!Free(endpoints_[i], now)) continue;
+    if (!free.contains(endpoints_[i])) continue;
     follower_ = endpoints_[i];
     return {follower_, true};
   }
-  if (Free(endpoints_.front(), now)) return {endpoints_.front(), false};
+  if (!free.empty()) return {endpoints_.front(), false};
   // All have failed recently. Take the one whose penalty ends first, even if it leads.
   return {*std::min_element(endpoints_.begin(), endpoints_.end(),
                             [this](const std::string& a, const std::string& b) {

@@ -1,8 +1,8 @@
 // Chooses the replica of the source shard that the target of a move reads from. Pure.
 //
-// Segments, hashes and the oplog come from a follower, to spare the leader; the same one as long as it answers. A
-// follower that fails is avoided for a while. The leader is asked when no follower is left, and for the last entries
-// before F.
+// Segments, hashes and the oplog come from the nearest replica. Among equally near ones that is a follower, to spare the
+// leader; the same one as long as it answers. One that fails is avoided for a while. The last entries before F come from
+// the leader.
 #pragma once
 
 #include <chrono>
@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/clock.h"
+#include "common/distance.h"
 
 namespace terrane::shard {
 
@@ -24,8 +25,10 @@ class SourceChoice {
   // The leader comes first, if it is known.
   void SetEndpoints(std::vector<std::string> endpoints);
 
-  // For segments, hashes and the oplog.
-  Choice ForBulk(MonotonicTime now);
+  const std::vector<std::string>& endpoints() const { return endpoints_; }
+
+  // For segments, hashes and the oplog. Without `distance_of`, all are equally near.
+  Choice ForBulk(MonotonicTime now, const DistanceOf& distance_of = nullptr);
   // For the last entries before F: the leader, then the others in turn after failures.
   Choice ForFence() const;
 

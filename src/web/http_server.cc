@@ -96,8 +96,13 @@ class HttpServer::Connection final : public frames::Loop::Watcher,
   MonotonicTime ends_{0};
 };
 
-HttpServer::HttpServer(std::string address, std::shared_ptr<const frames::Tls> tls, frames::OpenPort port)
-    : address_(std::move(address)), tls_(std::move(tls)), port_(std::move(port)), workers_("http", kHttpWorkers) {}
+HttpServer::HttpServer(std::string address, std::shared_ptr<const frames::Tls> tls, bool also_unencrypted,
+                       frames::OpenPort port)
+    : address_(std::move(address)),
+      tls_(std::move(tls)),
+      also_unencrypted_(also_unencrypted),
+      port_(std::move(port)),
+      workers_("http", kHttpWorkers) {}
 
 absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(const std::string& address, const rpc::TlsFiles& tls,
                                                                bool insecure) {
@@ -107,7 +112,8 @@ absl::StatusOr<std::unique_ptr<HttpServer>> HttpServer::Listen(const std::string
   TERRANE_ASSIGN_OR_RETURN(auto sessions, rpc::TlsOfServer(tls));
   TERRANE_ASSIGN_OR_RETURN(frames::OpenPort port, frames::Listen(address));
   std::string bound = StrCat(address.substr(0, address.rfind(':') + 1), port.port);
-  return std::unique_ptr<HttpServer>(new HttpServer(std::move(bound), std::move(sessions), std::move(port)));
+  return std::unique_ptr<HttpServer>(
+      new HttpServer(std::move(bound), std::move(sessions), tls.accepts_both(), std::move(port)));
 }
 
 HttpServer::~HttpServer() {
@@ -124,8 +130,9 @@ void HttpServer::Serve(Handler handler) {
     const auto connection = std::make_shared<Connection>(this, loop, std::move(stream));
     if (server->Welcome(loop, connection)) connection->Begin();
   };
-  server_ = std::make_unique<frames::Server>(frames::ServerOptions{.loops = &loops_, .tls = tls_, .serve = serve},
-                                             std::exchange(port_.sockets, {}));
+  server_ = std::make_unique<frames::Server>(
+      frames::ServerOptions{.loops = &loops_, .tls = tls_, .also_unencrypted = also_unencrypted_, .serve = serve},
+      std::exchange(port_.sockets, {}));
 }
 
 }  // namespace terrane::web

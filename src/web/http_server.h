@@ -29,10 +29,11 @@ class HttpServer {
 
  private:
   class Connection;
-  HttpServer(std::string address, std::shared_ptr<const frames::Tls> tls, frames::OpenPort port);
+  HttpServer(std::string address, std::shared_ptr<const frames::Tls> tls, bool also_unencrypted, frames::OpenPort port);
 
   const std::string address_;
   const std::shared_ptr<const frames::Tls> tls_;
+  const bool also_unencrypted_;
   frames::OpenPort port_;  // the server takes its sockets
   Handler handler_;
   std::atomic<int> connections_{0};

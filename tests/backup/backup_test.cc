@@ -197,13 +197,14 @@ class BackupStoreInMemory final : public BackupStore {
     return files_.at(name).substr(offset, most);
   }
   absl::StatusOr<bool> IsEmpty() const override { return files_.empty(); }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& folder) const override {
-    std::vector<std::string> names;
+  absl::StatusOr<Sizes> List(const std::string& folder) const override {
+    Sizes names;
     for (const auto& [name, content] : files_) {
-      if (name.starts_with(folder) && names.size() < 2) names.push_back(name);
+      if (name.starts_with(folder)) names[name] = std::ssize(content);
     }
     return names;
   }
+  v1::ArchivePlace Describe() const override { return {}; }
   absl::Status BeginWriting() override { return absl::OkStatus(); }
   absl::Status Write(const std::string& name, std::string_view content) override {
     files_[name] = content;
@@ -229,6 +230,40 @@ TEST(ArchiveWriterTest, RefusesWritesAfterAnotherCommandHasBegun) {
   EXPECT_TRUE(absl::IsFailedPrecondition(first.Write("file", "late")));
   EXPECT_TRUE(absl::IsFailedPrecondition(first.Change([](v1::BackupArchive&) {})));
   EXPECT_EQ(store.ReadAll("file").value(), "second");
+}
+
+TEST(BackupArchiveTest, RefusesAManifestThatWasChangedWithoutTheKey) {
+  BackupStoreInMemory store;
+  ASSERT_TRUE(UseSecret(store, "the secret").ok());
+  ASSERT_TRUE(ArchiveWriter(&store, "cluster").Begin().ok());
+  ASSERT_TRUE(ReadArchive(store).ok());
+  v1::BackupArchive forged = PeekAtArchive(store).value();
+  forged.add_bases()->set_until_time(1);
+  forged.set_crc32c(ChecksumOfMessage(forged));
+  ASSERT_TRUE(store.Write(kManifestName, ManifestJson(forged).value()).ok());
+  EXPECT_TRUE(PeekAtArchive(store).ok());
+  EXPECT_TRUE(absl::IsDataLoss(ReadArchive(store).status()));
+}
+
+TEST(SealTest, RefusesEachChangedByteAndEachCut) {
+  const std::string content(500, 'x');
+  for (const archive::Seal& seal : {archive::Seal(), archive::Seal::Create("the secret").value()}) {
+    const std::string stored = seal.Close("name", content).value();
+    EXPECT_LT(stored.size(), content.size() / 5);
+    EXPECT_EQ(seal.Open("name", stored).value(), content);
+    EXPECT_EQ(seal.Open("other", stored).ok(), !seal.encrypts());
+    for (size_t place = 0; place < stored.size(); ++place) {
+      std::string changed = stored;
+      changed[place] ^= 1;
+      EXPECT_TRUE(absl::IsDataLoss(seal.Check("name", changed))) << place;
+      EXPECT_TRUE(absl::IsDataLoss(seal.Check("name", stored.substr(0, place)))) << place;
+      // Whoever changes a file can also correct its checksum, the last 4 of 12 bytes.
+      if (!seal.encrypts() || place >= stored.size() - 12) continue;
+      const uint32_t crc = Crc32c(std::string_view(changed).substr(0, changed.size() - 12));
+      changed.replace(changed.size() - sizeof crc, sizeof crc, reinterpret_cast<const char*>(&crc), sizeof crc);
+      EXPECT_THAT(std::string(seal.Check("name", changed).message()), testing::HasSubstr("it was changed")) << place;
+    }
+  }
 }
 
 v1::BackupArchive ArchiveOfSpans(std::initializer_list<std::pair<int64_t, int64_t>> spans) {
@@ -261,7 +296,7 @@ TEST(PruneTest, AlsoRemovesWhatAnInterruptedCallHasLeft) {
   for (const char* name : {"base-1/a", "base-2/a", "base-2/b", "base-2/c", "base-3/a"})
     ASSERT_TRUE(store.Write(name, "x").ok());
   EXPECT_EQ(PruneArchive(writer, {}).value().size(), 1U);
-  EXPECT_EQ(store.List("base-").value(), std::vector<std::string>{"base-3/a"});
+  EXPECT_EQ(store.List("base-").value(), (BackupStore::Sizes{{"base-3/a", 1}}));
   EXPECT_EQ(writer.Load().value().bases_size(), 1);
 }
 

@@ -40,6 +40,7 @@ for part in "$@"; do
       run ./dev simulate --unique --seeds 2000
       run ./dev simulate --raft --seeds 10000
       run ./dev simulate --nodes --seeds 10000
+      run ./dev simulate --nodes --seeds 10000 --regions
       run env TERRANE_LONG=1 TERRANE_SEEDS=2000 ./dev test -R '^search_test\.PropertyTest|^shard_test\..*PowerCut'
       run env TERRANE_LONG=1 TERRANE_SEEDS=300000 ./dev test -R 'ExpressionProperty|MoveSimulation'
       run env TERRANE_FUZZ_SECONDS=120 ./dev test -R '^fuzz_test\.|DamagedFrames'

@@ -30,7 +30,8 @@ ARROWS = {
     "search": ["document", "storage"],
     "ownership": ["storage", "rpc"],
     "transfer": ["ownership"],
-    "shard": ["transfer", "health", "replication", "query", "search", "routing"],
+    "archive": ["document"],
+    "shard": ["archive", "transfer", "health", "replication", "query", "search", "routing"],
     "migration": ["rpc"],
     "balancer": ["common"],
     "node_planner": ["common"],
@@ -45,7 +46,7 @@ ARROWS = {
     "relational": ["document"],
     "cutover": ["relational", "importer", "query", "access"],
     "streams": ["client"],
-    "backup": ["streams"],
+    "backup": ["archive", "streams"],
     "importer": ["client", "formats"],
     "tools": ["local_cluster", "access", "cutover", "backup", "importer", "geo", "health"],
 }

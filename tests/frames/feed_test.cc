@@ -34,7 +34,7 @@ class FeedTest : public ::testing::Test, public FeedReceiver {
     feeds_ = std::make_unique<Server>(ServerOptions{.loops = &loops_, .serve = std::bind_front(ServeFeed, this)},
                                       std::vector<int>());
     port_ = std::make_unique<Server>(ServerOptions{.loops = &loops_,
-                                                   .pass_on = [](int, int connection) { close(connection); },
+                                                   .pass_on = [](int, int connection, bool) { close(connection); },
                                                    .feeds = knows_feeds ? feeds_.get() : nullptr},
                                      std::move(port.sockets));
     return FeedSender::Open({.address = StrCat("127.0.0.1:", port.port), .silence = silence});

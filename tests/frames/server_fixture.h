@@ -50,7 +50,7 @@ class FramesServerTest : public ::testing::Test {
                                                .methods = &methods_,
                                                .tls = std::move(tls),
                                                .pass_on =
-                                                   [this](int, int connection) {
+                                                   [this](int, int connection, bool) {
                                                      socklen_t size = sizeof(int);
                                                      int at_once = 0;
                                                      getsockopt(connection, IPPROTO_TCP, TCP_NODELAY, &at_once, &size);

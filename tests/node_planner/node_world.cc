@@ -25,6 +25,7 @@ constexpr int kNever = INT32_MAX;
 struct Machine {
   Place domain = 0;
   Place host = 0;
+  std::string region;
   int down_since = kNever;
   int down_until = 0;
   int unsteady_until = 0;
@@ -34,7 +35,8 @@ struct Machine {
   bool retired = false;
   bool restarting = false;
   bool in_metadata = false;
-  std::string shard;  // of which it is a member
+  bool is_non_voter = false;  // of `shard`
+  std::string shard;          // of which it is a member
   bool runs_metadata = false;
   std::string runs_shard;
   std::string begins_shard;
@@ -45,6 +47,7 @@ struct Machine {
 struct Replica {
   size_t machine = 0;
   bool voter = true;
+  bool non_voter = false;
   bool paired = false;
   int copy_ticks = 0;  // that it still needs
 };
@@ -61,7 +64,7 @@ struct Team {
 
 class World {
  public:
-  World(uint64_t seed, bool trace) : random_(seed), trace_(trace) {
+  World(uint64_t seed, bool with_regions, bool trace) : random_(seed), trace_(trace) {
     const int most = random_.OneIn(100) ? 2000 : random_.OneIn(20) ? 200 : 16;
     policy_ = {.automatic = true,
                .replace_after = kReplaceAfter * kTick,
@@ -69,6 +72,7 @@ class World {
                .copies = random_.OneIn(5) ? 5 : 3};
     domains_ = random_.OneIn(2) ? 0 : static_cast<Place>(random_.Between(2, 6));
     result_.nodes = static_cast<int>(random_.OneIn(4) ? most : random_.Between(policy_.copies, most));
+    const size_t further = with_regions ? ChooseRegions() : 0;
     for (int n = 0; n < result_.nodes; ++n) AddMachine();
     const auto copies = static_cast<size_t>(policy_.copies);
     Found("", 0, copies);
@@ -76,6 +80,7 @@ class World {
          first + copies <= machines_.size() && (first == 0 || first + 6 < machines_.size() || random_.OneIn(2));
          first += copies)
       Found(StrCat("s", first / copies + 1), first, copies);
+    for (size_t n = further; n > 0; --n) AddMachine();
   }
 
   WorldResult Run() && {
@@ -98,10 +103,36 @@ class World {
     if (trace_) std::cout << now_ << " " << text << "\n";
   }
 
+  // Returns how many spares the cluster gets beside its first shards.
+  size_t ChooseRegions() {
+    const bool wants_ten = random_.OneIn(4);
+    regions_ = {"eu", "us", "ap", "sa", "af"};
+    regions_.resize(wants_ten ? 4 : random_.OneIn(10) ? 2 : static_cast<size_t>(random_.Between(3, 5)));
+    takes_turns_ = !random_.OneIn(3);
+    if (wants_ten) {
+      policy_.copies = 5;
+      policy_.non_voters = {{"eu", 1}, {"us", 1}, {"ap", 1}, {"sa", 2}};
+      result_.nodes = std::max(result_.nodes, policy_.copies);
+    } else if (random_.OneIn(2)) {
+      policy_.non_voters[regions_.back()] = static_cast<int>(random_.Between(1, 2));
+    }
+    if (regions_.size() > 3 && random_.OneIn(2)) policy_.voting_regions = {"eu", "us", "ap"};
+    if (!random_.OneIn(4)) Shift();
+    const auto nodes = static_cast<size_t>(result_.nodes);
+    return policy_.non_voters.empty() ? random_.Below(nodes) : nodes + random_.Below(nodes + 8);
+  }
+  void Shift() {
+    policy_.preferred_regions = regions_;
+    std::ranges::shuffle(policy_.preferred_regions, random_);
+    policy_.preferred_regions.resize(static_cast<size_t>(random_.Between(1, 2)));
+    Trace("the region " + policy_.preferred_regions[0] + " is preferred");
+  }
+
   void AddMachine() {
     const auto number = static_cast<Place>(machines_.size());
-    machines_.push_back(
-        {.domain = domains_ == 0 ? number : static_cast<Place>(random_.Below(domains_)), .host = number / 2});
+    Machine& machine = machines_.emplace_back(
+        Machine{.domain = domains_ == 0 ? number : static_cast<Place>(random_.Below(domains_)), .host = number / 2});
+    if (!regions_.empty()) machine.region = regions_[(takes_turns_ ? number : random_.Next()) % regions_.size()];
   }
   void Found(const std::string& name, size_t first, size_t count) {
     Team& team = teams_[name] = {.leader = first,
@@ -119,6 +150,7 @@ class World {
       machines_[index].in_metadata = is;
     } else {
       machines_[index].shard = is ? group : "";
+      machines_[index].is_non_voter = false;
     }
   }
 
@@ -139,6 +171,97 @@ class World {
         std::ranges::count_if(machines_, [](const Machine& one) { return !one.retiring && one.IsUp(); }));
   }
 
+  // --- Regions ---
+
+  int WantedNonVoters(const std::string& region) const {
+    return policy_.non_voters.contains(region) ? policy_.non_voters.at(region) : 0;
+  }
+  // Those that may have voters, as docs/operations/regions.md says.
+  std::set<std::string> VotingRegions() const {
+    if (!policy_.voting_regions.empty()) return {policy_.voting_regions.begin(), policy_.voting_regions.end()};
+    std::set<std::string> all, without_non_voters;
+    for (const Machine& machine : machines_) {
+      if (machine.retiring) continue;
+      all.insert(machine.region);
+      if (WantedNonVoters(machine.region) == 0) without_non_voters.insert(machine.region);
+    }
+    return without_non_voters.size() >= 3 ? without_non_voters : all;
+  }
+  int CountIn(const Team& team, const std::string& region, bool Replica::*kind) const {
+    return static_cast<int>(std::ranges::count_if(team.replicas, [&](const Replica& one) {
+      const Machine& machine = machines_[one.machine];
+      return one.*kind && machine.region == region && machine.IsUp() && !machine.retiring;
+    }));
+  }
+  bool IsSpare(const Machine& machine) const { return machine.IsUp() && !machine.retiring && machine.shard.empty(); }
+  ptrdiff_t Preference(size_t index) const {
+    return std::ranges::find(policy_.preferred_regions, machines_[index].region) - policy_.preferred_regions.begin();
+  }
+  bool IsDark(const std::string& region) const {
+    return !region.empty() && std::ranges::none_of(machines_, [&](const Machine& one) {
+      return one.region == region && one.IsUp() && !one.retiring;
+    });
+  }
+
+  void DisturbRegions() {
+    if (random_.OneIn(30)) Shift();
+    if (!random_.OneIn(40)) return;
+    const std::string region = regions_[random_.Below(regions_.size())];
+    const int ticks = static_cast<int>(random_.Between(2, kLongestOutage));
+    for (size_t index = 0; index < machines_.size(); ++index) {
+      if (machines_[index].region == region) TakeDown(index, ticks);
+    }
+  }
+
+  void AddNonVoter(const std::string& name, Team* team, const Step& step) {
+    const size_t index = machine_of_[step.node];
+    Machine& machine = machines_[index];
+    if (name.empty() || !IsSpare(machine) || !machine.runs_shard.empty() || !machine.begins_shard.empty())
+      Fail("a node that cannot take a role gets one: " + step.text);
+    if (CountIn(*team, machine.region, &Replica::non_voter) >= WantedNonVoters(machine.region))
+      Fail("a non-voter without need: " + step.text);
+    team->replicas.push_back(
+        {.machine = index, .voter = false, .non_voter = true, .copy_ticks = static_cast<int>(random_.Between(1, 8))});
+    SetMember(name, index, true);
+    machine.is_non_voter = true;
+  }
+
+  void CheckRegionsAtRest(const std::string& name, const Team& team, const std::set<std::string>& voting) {
+    const auto fail = [&](const auto&... what) { Fail(StrCat("group \"", name, "\" rests ", what...)); };
+    const auto can_join = [&](const Machine& one) {
+      return name.empty() ? one.IsUp() && !one.retiring && !one.in_metadata : IsSpare(one);
+    };
+    const int share = (policy_.copies - 1) / 2;
+    const bool has_room =
+        voting.size() >= 3 && std::ranges::any_of(machines_, [&](const Machine& one) {
+          return can_join(one) && voting.contains(one.region) && CountIn(team, one.region, &Replica::voter) < share;
+        });
+    const auto is_sound = [&](const Replica& one) {
+      return one.non_voter || (machines_[one.machine].IsUp() && !machines_[one.machine].retiring);
+    };
+    const auto voting_spares = std::ranges::count_if(
+        machines_, [&](const Machine& one) { return IsSpare(one) && voting.contains(one.region); });
+    std::set<std::string> used;
+    for (const std::string& region : regions_) {
+      const int voters = CountIn(team, region, &Replica::voter),
+                non_voters = CountIn(team, region, &Replica::non_voter);
+      if (voters + non_voters > 0) used.insert(region);
+      if (has_room && voters > (voting.contains(region) ? share : 0) && std::ranges::all_of(team.replicas, is_sound))
+        fail("with ", voters, " voters in ", region);
+      const int wanted = name.empty() ? 0 : WantedNonVoters(region);
+      const bool has_spare =
+          std::ranges::any_of(machines_, [&](const Machine& one) { return IsSpare(one) && one.region == region; }) &&
+          (!voting.contains(region) || voting_spares > policy_.spares);
+      if (non_voters > wanted || (non_voters < wanted && has_spare && !team.drains))
+        fail("with ", non_voters, " non-voters in ", region);
+    }
+    for (const Replica& replica : team.replicas) {
+      if (replica.voter && is_sound(replica) && Preference(replica.machine) < Preference(team.leader))
+        fail("with its leader in ", machines_[team.leader].region);
+    }
+    if (std::ssize(team.replicas) == kMostCopies && used.size() == 4) result_.has_ten_copies = true;
+  }
+
   // --- Faults and operators ---
 
   void TakeDown(size_t index, int ticks) {
@@ -152,7 +275,10 @@ class World {
       const auto replica = std::ranges::find(team.replicas, index, &Replica::machine);
       if (replica == team.replicas.end() || LivingVoters(team) < Voters(team) || Voters(team) < 3) continue;
       Trace(StrCat("node ", index + 1, " loses its copy of ", name));
-      *replica = {.machine = index, .voter = false, .copy_ticks = static_cast<int>(random_.Between(1, 8))};
+      *replica = {.machine = index,
+                  .voter = false,
+                  .non_voter = replica->non_voter,
+                  .copy_ticks = static_cast<int>(random_.Between(1, 8))};
     }
   }
   void Disturb() {
@@ -187,6 +313,7 @@ class World {
           break;
       }
     }
+    if (!regions_.empty()) DisturbRegions();
     if (!random_.OneIn(150)) return;
     const int ticks = static_cast<int>(random_.Between(2, kLongestOutage));
     for (size_t index = 0; index < machines_.size(); ++index) {
@@ -232,7 +359,7 @@ class World {
       const Machine& machine = machines_[replica.machine];
       if (replica.voter || !machine.IsUp() || !Runs(name, machine)) continue;
       replica.copy_ticks = std::max(0, replica.copy_ticks - 1);
-      if (replica.copy_ticks == 0) ready.push_back(&replica);
+      if (replica.copy_ticks == 0 && !replica.non_voter) ready.push_back(&replica);
     }
     const auto pairs = std::ranges::count(ready, true, &Replica::paired);
     for (Replica* const replica : ready) {
@@ -277,6 +404,7 @@ class World {
       Node& node = snapshot.nodes.emplace_back(Node{.number = index + 1,
                                                     .domain = machine.domain,
                                                     .host = machine.host,
+                                                    .region = machine.region,
                                                     .answers = machine.IsUp(),
                                                     .silent = Silence(machine) * kTick,
                                                     .retiring = machine.retiring,
@@ -304,7 +432,9 @@ class World {
         group.members.push_back({.replica = replica.machine + 1,
                                  .node = indexes[replica.machine],
                                  .host = machine.host,
+                                 .region = machine.region,
                                  .voter = replica.voter,
+                                 .non_voter = replica.non_voter,
                                  .leads = group.has_leader && replica.machine == team.leader,
                                  .answers = group.has_leader && machine.IsUp() && Runs(name, machine),
                                  .caught_up = replica.copy_ticks == 0,
@@ -315,7 +445,9 @@ class World {
   }
 
   bool TooManyAreSilent() const {
-    const auto has_role = [](const Machine& one) { return one.in_metadata || !one.shard.empty(); };
+    const auto has_role = [](const Machine& one) {
+      return one.in_metadata || (!one.shard.empty() && !one.is_non_voter);
+    };
     return 3 * std::ranges::count_if(
                    machines_, [&](const Machine& one) { return has_role(one) && !one.IsUp() && !one.retiring; }) >
            std::ranges::count_if(machines_, has_role);
@@ -346,7 +478,9 @@ class World {
       snapshot.nodes[node].restarting = true;
     }
     const Plan plan = MakePlan(snapshot, policy_);
-    if (!plan.steps.empty() && TooManyAreSilent()) Fail("a step while more than a third of the nodes are silent");
+    const auto repairs = [&](const Step& step) { return regions_.empty() || step.kind != Step::Kind::kMoveLeader; };
+    if (std::ranges::any_of(plan.steps, repairs) && TooManyAreSilent())
+      Fail("a step while more than a third of the nodes are silent");
     if (TooManyAreSilent()) paused_at_ = now_;
     std::set<GroupIndex> changed;
     for (const Step& step : plan.steps) {
@@ -373,8 +507,11 @@ class World {
                              ? !machine.in_metadata
                              : machine.shard.empty() && machine.runs_shard.empty() && machine.begins_shard.empty();
     if (!is_free || !machine.IsUp() || machine.retiring) Fail("a node that cannot take a role gets one: " + step.text);
-    const auto stays = [&](const Replica& one) { return !IsGivenUp(machines_[one.machine]); };
-    const bool spreads = domains_ != 0 && LivingVoters(*team) == std::ssize(team->replicas);
+    const auto stays = [&](const Replica& one) { return !one.non_voter && !IsGivenUp(machines_[one.machine]); };
+    const bool spreads = (domains_ != 0 || !regions_.empty()) &&
+                         LivingVoters(*team) == std::ranges::count(team->replicas, false, &Replica::non_voter);
+    if (!regions_.empty() && !VotingRegions().contains(machine.region))
+      Fail("a voter in a region that is not to vote: " + step.text);
     if (std::ranges::count_if(team->replicas, stays) >= policy_.copies && !spreads)
       Fail("a repair without need: " + step.text);
     team->replicas.push_back({.machine = index,
@@ -388,7 +525,13 @@ class World {
     const auto replica = std::ranges::find(team->replicas, step.replica - 1, &Replica::machine);
     const Machine& machine = machines_[replica->machine];
     const bool was_voter = replica->voter;
-    if (!IsGivenUp(machine) && (was_voter ? Voters(*team) % 2 == 1 : Silence(machine) < kLearnerPatience))
+    if (replica->non_voter) {
+      const auto stays = [&](const Replica& one) {
+        return one.non_voter && machines_[one.machine].region == machine.region && !IsGivenUp(machines_[one.machine]);
+      };
+      if (!IsGivenUp(machine) && std::ranges::count_if(team->replicas, stays) <= WantedNonVoters(machine.region))
+        Fail("a non-voter leaves without need: " + step.text);
+    } else if (!IsGivenUp(machine) && (was_voter ? Voters(*team) % 2 == 1 : Silence(machine) < kLearnerPatience))
       Fail("a member leaves without need: " + step.text);
     SetMember(name, replica->machine, false);
     team->replicas.erase(replica);
@@ -411,13 +554,19 @@ class World {
     const auto replica = std::ranges::find(team.replicas, step.replica - 1, &Replica::machine);
     if (step.kind == Step::Kind::kAdd || step.kind == Step::Kind::kAddPaired) {
       Add(name, &team, step);
+    } else if (step.kind == Step::Kind::kAddNonVoter) {
+      AddNonVoter(name, &team, step);
     } else if (step.kind == Step::Kind::kRemove) {
       Remove(name, &team, step);
     } else if (step.kind == Step::Kind::kPromote) {
       if (replica->copy_ticks > 0) Fail("a learner votes without the data: " + step.text);
       replica->voter = true;
+      if (std::exchange(replica->non_voter, false)) machines_[replica->machine].is_non_voter = false;
     } else if (step.kind == Step::Kind::kMoveLeader) {
       if (!replica->voter || !machines_[replica->machine].IsUp()) Fail("a replica that cannot lead: " + step.text);
+      const Machine& old = machines_[team.leader];
+      if (Preference(replica->machine) > Preference(team.leader) && !old.retiring && now_ >= old.held_until)
+        Fail("a leader leaves the better region: " + step.text);
       team.leader = replica->machine;
       team.leads_since = now_;
     } else {
@@ -443,8 +592,12 @@ class World {
 
   void CheckRest() {
     if (!HasMajority(teams_.at("")) || TooManyAreSilent()) return;
-    const auto spares = std::ranges::count_if(
-        machines_, [](const Machine& one) { return one.IsUp() && !one.retiring && one.shard.empty(); });
+    const std::set<std::string> voting = VotingRegions();
+    const auto may_vote = [&](const Machine& one) {
+      return one.IsUp() && !one.retiring && voting.contains(one.region);
+    };
+    const auto spares =
+        std::ranges::count_if(machines_, [&](const Machine& one) { return may_vote(one) && IsSpare(one); });
     const auto targets =
         std::ranges::count_if(teams_, [&](const auto& one) { return TakesChunks(one.first, one.second); });
     for (const auto& [name, team] : teams_) {
@@ -453,20 +606,30 @@ class World {
       };
       const auto good = std::ranges::count_if(team.replicas, is_good);
       if (!HasMajority(team) || (!name.empty() && team.chunks == 0)) continue;
-      const bool could_drain =
-          !team.pinned && targets > (TakesChunks(name, team) ? 1 : 0) && Voters(team) >= policy_.copies;
-      const bool could_mend = name.empty() ? Staying() >= policy_.copies : spares > 0 || could_drain;
+      if (!regions_.empty()) CheckRegionsAtRest(name, team, voting);
+      // With regions, a shard keeps a voter that retires rather than lose its spread, and waits for a dark region.
+      const auto waits = [&](const Replica& one) {
+        const Machine& machine = machines_[one.machine];
+        return !regions_.empty() && one.voter && (machine.retiring || IsDark(machine.region));
+      };
+      const bool could_drain = std::ranges::none_of(team.replicas, waits) && !team.pinned &&
+                               targets > (TakesChunks(name, team) ? 1 : 0) && Voters(team) >= policy_.copies;
+      const bool could_mend =
+          name.empty() ? std::ranges::count_if(machines_, may_vote) >= policy_.copies
+                       : (spares > 0 && (regions_.empty() || LivingVoters(team) < policy_.copies)) || could_drain;
       if (good < policy_.copies && could_mend) Fail(StrCat("group \"", name, "\" rests with ", good, " copies"));
       if (good > policy_.copies) Fail(StrCat("group \"", name, "\" rests with ", good, " voters"));
     }
-    if (domains_ == 0 && spares >= policy_.copies + policy_.spares)
+    if (domains_ == 0 && regions_.empty() && spares >= policy_.copies + policy_.spares)
       Fail(StrCat(spares, " spares rest without making a shard"));
   }
 
   Random random_;
   const bool trace_;
   Policy policy_;
-  Place domains_ = 0;  // 0: the nodes name none
+  Place domains_ = 0;                 // 0: the nodes name none
+  std::vector<std::string> regions_;  // empty: the nodes name none
+  bool takes_turns_ = false;          // false: a new node is in any region
   int now_ = 0;
   int paused_at_ = -kReplaceAfter;
   std::vector<Machine> machines_;
@@ -478,8 +641,8 @@ class World {
 
 }  // namespace
 
-WorldResult RunWorld(uint64_t seed, bool trace) {
-  return World(seed, trace).Run();
+WorldResult RunWorld(uint64_t seed, bool with_regions, bool trace) {
+  return World(seed, with_regions, trace).Run();
 }
 
 }  // namespace terrane::node_planner

@@ -198,7 +198,18 @@ TEST_F(NodePlannerTest, SaysWhyANodeMustNotStop) {
 }
 
 TEST(NodeWorldTest, HoldsItsRules) {
-  for (uint64_t seed = 1; seed <= 300; ++seed) ASSERT_EQ(RunWorld(seed).failure, "") << "seed " << seed;
+  for (uint64_t seed = 1; seed <= 300; ++seed)
+    ASSERT_EQ(RunWorld(seed, /*with_regions=*/false).failure, "") << "seed " << seed;
+}
+
+TEST(NodeWorldTest, HoldsItsRulesWithRegions) {
+  int with_ten_copies = 0;
+  for (uint64_t seed = 1; seed <= 300; ++seed) {
+    const WorldResult result = RunWorld(seed, /*with_regions=*/true);
+    ASSERT_EQ(result.failure, "") << "seed " << seed;
+    with_ten_copies += result.has_ten_copies ? 1 : 0;
+  }
+  EXPECT_GT(with_ten_copies, 10);
 }
 
 }  // namespace

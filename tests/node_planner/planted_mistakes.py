@@ -21,6 +21,12 @@ MISTAKES = {
     "a spare is given to two shards": ("candidates.cc", "std::erase(spares_, spare);", ""),
     "a node starts again although its group needs it": ("stops.cc", "others > voters / 2", "others >= voters / 2"),
 }
+# Only the model with regions finds these.
+OF_REGIONS = {
+    "a region may have half of the voters": ("regions.cc", "std::max((size - 1) / 2, 1)", "(size + 1) / 2"),
+    "a leader leaves its region to even out the hosts": ("leaders.cc", "Preference(next) > Preference(leader) || ", ""),
+    "a silent non-voter is replaced at once": ("non_voters.cc", "Leaves(snapshot_, policy_, shard, *member)", "!member->answers"),
+}
 
 
 def main() -> int:
@@ -34,21 +40,22 @@ def main() -> int:
         def compile_file(source: Path) -> None:
             subprocess.run([*compiler, f"-I{work}", f"-I{ROOT}/src", f"-I{ROOT}/tests", "-c", str(source)], cwd=work, check=True)
 
-        def simulate() -> str:
+        def simulate(*options: str) -> str:
             subprocess.run([*compiler, *map(str, work.glob("*.o")), *libraries, "-o", "simulate"], cwd=work, check=True)
-            return subprocess.run([work / "simulate", "--seeds", "300"], capture_output=True, text=True, check=False).stdout.strip()
+            command = [str(work / "simulate"), "--seeds", "300", *options]
+            return subprocess.run(command, capture_output=True, text=True, check=False).stdout.strip()
 
         here = Path(__file__).resolve().parent
         common = [ROOT / "src/common" / name for name in ("status.cc", "units.cc", "utf8.cc")]
         for source in (*work.glob("node_planner/*.cc"), here / "node_world.cc", here / "nodes_simulate.cc", *common):
             compile_file(source)
-        for mistake, (name, right, wrong) in MISTAKES.items():
+        for mistake, (name, right, wrong) in (MISTAKES | OF_REGIONS).items():
             source, compiled = work / "node_planner" / name, work / name.replace(".cc", ".o")
             text, right_object = source.read_text(), compiled.read_bytes()
             assert text.count(right) == 1, f"{name} no longer has: {right}"
             source.write_text(text.replace(right, wrong))
             compile_file(source)
-            verdict = simulate()
+            verdict = simulate("--regions") if mistake in OF_REGIONS else simulate()
             print(f"{mistake}: {verdict}")
             missed += not verdict.startswith("FAILED")
             source.write_text(text)

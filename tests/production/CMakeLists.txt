@@ -15,7 +15,8 @@ set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupInt
               production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
-                     production.UsersKeepTheirRightsInAnUpgrade PROPERTIES FIXTURES_REQUIRED old_programs)
+                     production.UsersKeepTheirRightsInAnUpgrade production.ArchiveContinuesAfterAnUpgrade
+                     PROPERTIES FIXTURES_REQUIRED old_programs)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)

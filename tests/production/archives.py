@@ -13,8 +13,9 @@ import bson
 from bson.raw_bson import RawBSONDocument
 
 from backups import layout
+from nodes_of_test import Node, driver
 from s3_store import BUCKET, S3Store
-from site_of_test import SOURCE, Cluster, Site, free_address, wait_until
+from site_of_test import SOURCE, Cluster, Site, free_address, skip, wait_until
 
 COUNTERS = 16
 WINDOW = 10
@@ -129,24 +130,24 @@ def resumes_a_backup_into_s3(site: Site) -> None:
         source.run("collection", "create", name)
         source.fill(name, 1000)
     client = source.mongo()
-    client.shop.large.insert_many({"_id": number, "text": str(number) * 7_000_000} for number in range(4))  # more than a file
+    client.shop.large.insert_many({"_id": number, "text": str(number) * 9_000_000} for number in range(5))  # more than a file
 
     site.refused("has no bucket missing", "backup", "create", "s3://missing/shop", "--dir", "cluster")
     site.refused("SignatureDoesNotMatch", "backup", "list", place, before=("env", "AWS_SECRET_ACCESS_KEY=wrong"))
     site.refused("AWS_ACCESS_KEY_ID", "backup", "list", place, before=("env", "AWS_ACCESS_KEY_ID="))
     site.refused("holds no finished backup", "backup", "list", place)
 
-    # The command cannot get past its fourth piece, however fast it is.
+    # The command cannot get past its second list of pieces, however fast it is.
     stuck = threading.Event()
 
-    def refuses_fourth_piece(method: str, name: str) -> bool:
-        if name == "piece-000004.pb":
+    def refuses_second_piece(method: str, name: str) -> bool:
+        if name == "piece-000002.pb.zst":
             stuck.set()
         return stuck.is_set() and method == "PUT"
 
-    store.is_busy = refuses_fourth_piece
+    store.is_busy = refuses_second_piece
     backup = site.spawn([str(site.terrane), "backup", "create", place, "--dir", "cluster"], "backup.log")
-    wait_until(stuck.is_set, "three pieces are stored")
+    wait_until(stuck.is_set, "a piece is stored")
     backup.kill()
     backup.wait()
     assert "unfinished" in site.run("backup", "list", place)
@@ -161,9 +162,10 @@ def resumes_a_backup_into_s3(site: Site) -> None:
     source.run("chunk", "split", names[0], "--key", "hash:9")
     requests = itertools.count()
     store.is_busy = lambda method, name: next(requests) % 20 == 0
-    store.written.clear()
+    earlier = set(store.written)
     print(source.run("backup", "create", place))
-    assert "documents-000001.bson" not in store.written and any(name.startswith("documents-") for name in store.written)
+    kept = {file.name.split("._")[0] for file in store.directory.rglob("documents-*")}
+    assert kept & earlier and kept - earlier
     assert not list(store.directory.rglob("piece-*"))
     site.refused("is not an empty directory", "backup", "create", f"s3://{BUCKET}/shop", "--dir", "cluster")
     client.shop.part0.insert_one({"_id": "later"})
@@ -175,8 +177,11 @@ def resumes_a_backup_into_s3(site: Site) -> None:
     assert contents(target) == contents(source)
 
 
-def follows_changes_of_collections(site: Site) -> None:
+def follows_changes_of_collections(site: Site, of_format_2: bool = False) -> None:
+    if of_format_2:
+        site.environment["TERRANE_TEST_FEATURE_LEVEL"] = "19"
     source = Cluster(site, secured=False)
+    site.environment.pop("TERRANE_TEST_FEATURE_LEVEL", None)
     source.run("balancer", "off")
     client = source.mongo()
     source.run("collection", "create", "shop.nested", "--shard-key", '{"to.zip": 1}', "--split-at", '{"to.zip": 5}')
@@ -220,19 +225,20 @@ def follows_changes_of_collections(site: Site) -> None:
     target = Cluster(site, "--shards", "3", name="target", secured=False)
     site.refused("holds the archive of the cluster", "backup", "create", "backup", "--dir", "target")
     restored = site.attempt("restore", "backup", "--to", moment(between_ms), "--dir", "target")
-    assert restored.returncode == 0 and "brief.lived existed only between two backups" in restored.stderr, restored.stderr
+    assert restored.returncode == 0 and ("brief.lived existed only between two backups" in restored.stderr) == of_format_2, restored.stderr
+    assert of_format_2 or target.run("collection", "list").count('{"k": "hashed"}') == 2
     assert contents(target) == between
     assert target.ask("zone", "list") == source.ask("zone", "list")
     chunks = [info["chunk"] for info in target.ask("chunk", "list", "shop.nested")["chunks"]]
     assert [(chunk["shard"], chunk["pinned"]) for chunk in chunks] == [(layout(source, "shop.nested")[0][1], True), ("s2", False)]
     assert list(target.mongo().shop.mail.list_indexes()) == list(client.shop.mail.list_indexes())
 
-    # As after an interruption among the changes: one is missing. Without --to, the restore keeps its moment.
+    # As after an interruption: a change is missing. Without --to, the restore keeps its moment.
     copy = target.mongo()
     copy.shop.mail.drop_indexes()
-    copy.shop.nested.insert_one({"_id": 1, "to": {"zip": 3}})
+    copy.shop.nested.insert_one({"_id": 1, "to": {"zip": 3}}) if of_format_2 else copy.shop.nested.delete_one({"to.zip": 7})
     cluster = json.loads(site.run("backup", "list", "backup", "--json"))["cluster"]
-    target.run("settings", "set", "restore.unfinished", f"{cluster}-{between_ms} changes")
+    target.run("settings", "set", "restore.unfinished", f"{cluster}-{between_ms}" + (" changes" if of_format_2 else ""))
     target.run("restore", "backup", "--resume")
     assert contents(target) == between
 
@@ -245,9 +251,10 @@ def follows_changes_of_collections(site: Site) -> None:
     assert restored.returncode == 0 and "a zone of shop.nested is left out" in restored.stderr, restored.stderr
     assert contents(small) == contents(source)
 
-    for name in ("changes-000001.pb", "catalog-000001.pb"):
+    for kind in ("changes", "catalog"):
+        name = f"{kind}-000001.pb{'' if of_format_2 else '.zst'}"
         file = shutil.copytree(site.work / "backup", site.work / name) / "base-1" / name
-        file.write_bytes(file.read_bytes().replace(b"shop", b"ship"))
+        file.write_bytes(file.read_bytes()[::-1])
         site.refused(f"{name} is damaged", "backup", "verify", name)
         file.unlink()
         site.refused("the backup is incomplete", "backup", "verify", name)
@@ -267,7 +274,7 @@ def takes_a_new_base_when_changes_are_lost(site: Site) -> None:
 
     # The second base stays unfinished, and loses its changes too.
     lose_changes("s3")
-    obstacle = site.work / "backup/base-2/manifest.json"
+    obstacle = site.work / "backup/base-2/copy-000001.pb.zst"
     obstacle.mkdir(parents=True)
     site.refused("the archive has a gap", "backup", "create", "backup", "--dir", "cluster")
     obstacle.rmdir()
@@ -292,7 +299,7 @@ def takes_a_new_base_when_a_file_is_missing(site: Site) -> None:
     orders.insert_one({})
     source.run("backup", "create", "backup")
     site.refused("expected a directory or s3://", "backup", "create", "s3:/backups/shop", "--dir", "cluster")
-    for base, pattern in enumerate(("*.bson", "changes-*", "catalog-*", "manifest.json"), start=1):
+    for base, pattern in enumerate(("documents-*", "writes-*", "changes-*", "catalog-*", "copy-*"), start=1):
         orders.insert_one({})
         source.run("backup", "create", "backup")
         lost = next((site.work / f"backup/base-{base}").glob(pattern))
@@ -355,3 +362,48 @@ def keeps_format_1(site: Site) -> None:
         assert "n_1" in shop.orders.index_information()
         assert target.run("settings", "get", "migration.moves_per_shard") == "7\n"
         shop.client.drop_database("shop")
+
+
+def keeps_formats_2_and_3(site: Site) -> None:
+    """tests/fixtures has an archive of faaaf44, and an encrypted one of format 3."""
+    target = Cluster(site, secured=False)
+    for number, key in (2, []), (3, ["--key-command", "echo the key of this fixture"]):
+        fixture = str(SOURCE / f"tests/fixtures/backup-format-{number}")
+        site.run("backup", "verify", fixture, *key)
+        [base] = json.loads(site.run("backup", "list", fixture, "--json"))["bases"]
+        for ms, first in (base["from_ms"], 0), (base["until_ms"], 10):
+            target.run("restore", fixture, "--to", moment(ms), *key)
+            orders = target.mongo().shop.orders
+            assert list(orders.find(sort=[("_id", 1)])) == [{"_id": n, "n": n * n} for n in range(first, first + 40)]
+            assert orders.index_information()["n_1"]["unique"]
+            orders.drop()
+
+
+def continues_an_archive_after_an_upgrade(site: Site) -> None:
+    new = site.terrane
+    site.terrane = new.parent.parent / "releases/0913757/terrane"
+    if not site.terrane.exists():
+        skip("the programs of 0913757 are missing; run this test with ./dev test --all")
+    node = Node(site, "node").start()
+    orders = driver(site, node).shop.orders
+    orders.insert_many({"_id": number, "code": number} for number in range(1000))
+    orders.create_index("code", unique=True)
+    node.run("backup", "create", "backup")
+    orders.update_many({"_id": {"$lt": 10}}, {"$set": {"paid": True}})
+    moments = [(node.ask("backup", "create", "backup")["until_ms"], list(orders.find(sort=[("_id", 1)])))]
+    node.kill()
+    site.terrane = new
+    node.start()
+    site.refused("needs feature level 20", "backup", "create", "other", "--key-command", "echo 0123456789abcdef", "--proxy", node.address)
+    wait_until(lambda: site.attempt("upgrade", "finish", "--proxy", node.address).returncode == 0, "the upgrade is finished")
+    for number, options in enumerate(([], ["--new-base"])):
+        orders.delete_one({"_id": number})
+        moments.append((node.ask("backup", "create", "backup", *options)["until_ms"], list(orders.find(sort=[("_id", 1)]))))
+    assert [any((site.work / f"backup/base-{base}").glob("*.bson")) for base in (1, 2)] == [True, False]
+    site.run("backup", "verify", "backup")
+    target = Cluster(site, secured=False)
+    for ms, expected in moments:
+        target.run("restore", "backup", "--to", moment(ms))
+        copy = target.mongo().shop.orders
+        assert list(copy.find(sort=[("_id", 1)])) == expected and copy.index_information()["code_1"]["unique"]
+        copy.drop()

@@ -8,7 +8,7 @@ import shutil
 import threading
 from typing import Any
 
-from site_of_test import Cluster, Site, wait_until
+from site_of_test import SOURCE, Cluster, Site, wait_until
 
 DOCUMENTS = int(os.environ.get("TEST_DOCUMENTS", "30000"))
 
@@ -102,15 +102,13 @@ def refuses_damaged_backups(site: Site) -> None:
         file = shutil.copytree(site.work / "backup", site.work / "damaged") / name
         file.write_bytes(change(file.read_bytes()))
 
-    data = "base-1/documents-000001.bson"
-    manifest = "base-1/manifest.json"
-    for cause, name, change in (("its checksum is wrong", data, lambda old: old[:100] + b"!" + old[101:]),
+    data = str(next((site.work / "backup").glob("base-1/documents-*")).relative_to(site.work / "backup"))
+    for cause, name, change in (("its checksum is wrong", data, lambda old: old[:100] + bytes([old[100] ^ 1]) + old[101:]),
                                 ("and the manifest says", data, lambda old: old[:-1]),
                                 ("not the JSON of a manifest", "manifest.json", lambda old: old[:-20]),
-                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 2', b'"format": 3', 1)),
+                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 3', b'"format": 4', 1)),
                                 ("its checksum is wrong", "manifest.json", lambda old: old.replace(b'"from_ms": "', b'"from_ms": "1')),
-                                ("its checksum is wrong", manifest, lambda old: old.replace(b"shop.orders", b"shop.ordery")),
-                                ("contradict", manifest, lambda old: old.replace(b"documents-", b"../documents-"))):
+                                ("its checksum is wrong", "base-1/copy-000001.pb.zst", lambda old: old[1:])):
         damage(name, change)
         site.refused(cause, "backup", "verify", "damaged")
         site.refused(cause, *restore)
@@ -129,6 +127,19 @@ def refuses_damaged_backups(site: Site) -> None:
     target.run("update", "shop.orders", '{"_id": 7}', '{"$set": {"n": 8}}')
     target.run(*unfinished)
     site.refused("with the digest", "restore", "backup", "--resume", "--dir", "target")
+
+    passed = site.attempt("restore", "backup", "--resume", "--without-proof", "--dir", "target")
+    assert passed.returncode == 0 and "shop.orders has 3,000 documents with the digest" in passed.stderr and "not all" in passed.stdout
+
+    # Format 1 has the same manifest as the bases of format 2.
+    shutil.rmtree(site.work / "backup")
+    data = next(shutil.copytree(SOURCE / "tests/fixtures/backup-format-1", site.work / "backup").glob("*.bson")).name
+    for cause, name, change in (("its checksum is wrong", data, lambda old: old[:10] + b"!" + old[11:]),
+                                ("and the manifest says", data, lambda old: old[:-1]),
+                                ("its checksum is wrong", "manifest.json", lambda old: old.replace(b"shop.orders", b"shop.ordery")),
+                                ("contradict", "manifest.json", lambda old: old.replace(b"collection-", b"../collection-"))):
+        damage(name, change)
+        site.refused(cause, "backup", "verify", "damaged")
 
     source.run("cluster", "kill", "s2-a")
     site.refused("shard s2", "backup", "create", "partial", "--dir", "cluster")

@@ -56,8 +56,8 @@ class _Worker:
 
 
 class Traffic:
-    def __init__(self, uri: str, workers: int = 3, pause: float = 0.02) -> None:
-        self.orders: Any = pymongo.MongoClient(uri).shop.orders
+    def __init__(self, uri: str, workers: int = 3, pause: float = 0.02, collection: str = "orders") -> None:
+        self.orders: Any = pymongo.MongoClient(uri).shop[collection]
         self.pause = pause
         self.period = Period()
         self.wrong: list[str] = []

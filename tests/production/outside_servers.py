@@ -14,18 +14,24 @@ from s3_store import BUCKET, KEY, S3Store
 from site_of_test import SOURCE, Site, free_address, outside_program, wait_until
 
 
-def backs_up_into_minio(site: Site) -> None:
-    address, place = free_address(), "s3://bucket/a b+c/\u00fc&=%41"
+def start_minio(site: Site) -> None:
+    """It has the bucket "bucket". Puts its address and keys into the environment of the site."""
+    address = free_address()
     (site.work / "minio/bucket").mkdir(parents=True)
     site.spawn([str(outside_program("TERRANE_MINIO")), "server", "--address", address, "minio"], "minio.log", MINIO_ROOT_USER="tester",
                MINIO_ROOT_PASSWORD="test secret", MINIO_UPDATE="off", MINIO_BROWSER="off", MINIO_CALLHOME_ENABLE="off")
     site.environment |= {"AWS_ENDPOINT_URL": f"http://{address}", "AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "test secret"}
+    wait_until(lambda: "holds no finished backup" in site.attempt("backup", "list", "s3://bucket/none").stderr, "MinIO answers")
+
+
+def backs_up_into_minio(site: Site) -> None:
+    start_minio(site)
+    place = "s3://bucket/a b+c/\u00fc&=%41"
     source, target = Node(site, "source").start(), Node(site, "target").start()
-    wait_until(lambda: "holds no finished backup" in site.attempt("backup", "list", place).stderr, "MinIO answers")
     orders = driver(site, source).shop.orders
     for _ in range(2):
         orders.insert_many({"pad": os.urandom(1000)} for _ in range(500))
-        source.run("backup", "create", place)
+        assert source.ask("backup", "create", place)["relayed_bytes"] == 0
     site.run("backup", "verify", place)
     site.refused("SignatureDoesNotMatch", "backup", "list", place, before=("env", "AWS_SECRET_ACCESS_KEY=wrong"))
     target.run("restore", place)

@@ -33,6 +33,7 @@ import dates
 import downgrade
 import driver_details
 import dumps
+import encrypted_backups
 import expression_errors
 import faults_table
 import folds
@@ -68,8 +69,10 @@ import placement
 import queries
 import reads
 import recovery
+import regions
 import replica_set
 import resources
+import restored_moments
 import rights
 import roles
 import runbooks
@@ -86,6 +89,7 @@ import stand_in
 import streams
 import text_and_geo
 import time_series
+import tls_switch
 import transaction_locks
 import unequal_replicas
 import unique_conversion
@@ -350,6 +354,13 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
     "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,
+    "RegionsGetTheirVotersAndLeaders": regions.place_voters_and_leaders,
+    "TlsIsSwitchedOnNodeByNode": tls_switch.switches_on_node_by_node,
+    "EncryptedBackupsRefuseWrongKeysAndChangedBytes": encrypted_backups.refuse_wrong_keys_and_changed_bytes,
+    "RestoredMomentsHaveTheirOwnSchemas": restored_moments.have_their_own_documents_and_schemas,
+    "RestoresBackupsOfFormats2And3": archives.keeps_formats_2_and_3,
+    "ArchiveContinuesAfterAnUpgrade": archives.continues_an_archive_after_an_upgrade,
+    "ArchiveOfFormat2FollowsChangesOfCollections": lambda site: archives.follows_changes_of_collections(site, of_format_2=True),
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
     "ImportsFromMongodb": outside_servers.imports_from_mongodb,

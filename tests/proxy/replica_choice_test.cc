@@ -16,9 +16,9 @@ class ReplicaChoiceTest : public ::testing::Test {
 
   void SetUp() override { choice_.SetReplicas({"leader", "a", "b"}); }
   ReplicaChoice& choice() { return choice_; }
-  Names Chosen(const std::vector<std::string>& tried = {}) {
+  Names Chosen(const std::vector<std::string>& tried = {}, const v1::ReadOptions& read = {}) {
     Names names;
-    for (int i = 0; i < 6; ++i) names.insert(choice_.Choose("leader", tried));
+    for (int i = 0; i < 6; ++i) names.insert(choice_.Choose("leader", tried, read));
     return names;
   }
   void Read(std::string_view replica, Outcome outcome, std::chrono::milliseconds duration) {
@@ -39,6 +39,21 @@ TEST_F(ReplicaChoiceTest, PrefersFollowersThenTheLeaderThenSkippedOnes) {
   EXPECT_EQ(Chosen(), Names{"b"});
   EXPECT_EQ(Chosen({"b"}), Names{"leader"});
   EXPECT_EQ(Chosen({"b", "leader"}), Names{"a"});
+}
+
+TEST_F(ReplicaChoiceTest, ChoosesByRegionAndThenByDistance) {
+  choice().SetReplicas({"leader", "a", "b", "c"}, {"eu", "us", "us", "ap"});
+  const auto distance = [](const std::string& replica) { return replica == "a" ? 30ms : replica == "b" ? 33ms : 90ms; };
+  choice().UpdateDistances("eu", distance, MonotonicTime(1h));
+  v1::ReadOptions read;
+  EXPECT_EQ(Chosen({}, read), (Names{"a", "b"}));
+  read.set_nearest(true);
+  EXPECT_EQ(Chosen({}, read), Names{"leader"});
+  read.add_regions("ap");
+  EXPECT_EQ(Chosen({}, read), Names{"c"});
+  EXPECT_EQ(Chosen({"c"}, read), Names{""});
+  read.add_regions("us");
+  EXPECT_EQ(Chosen({"c"}, read), (Names{"a", "b"}));
 }
 
 TEST_F(ReplicaChoiceTest, OnlyAProbeBringsASilentReplicaBack) {

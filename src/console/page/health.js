@@ -40,7 +40,8 @@ export function showBackup({lastBackup: backup, warnings}) {
     element('p', {class: 'hint'}, `It can restore each moment from ${moment(backup.fromMs)} to ${moment(backup.untilMs)}.`));
 }
 
-const roleText = (group, {leader, learner}) => `${group || 'metadata'}${leader ? ' (leads)' : learner ? ' (learns)' : ''}`;
+const roleText = (group, {leader, learner, nonVoter}) =>
+  `${group || 'metadata'}${leader ? ' (leads)' : nonVoter ? ' (non-voter)' : learner ? ' (learns)' : ''}`;
 const stateCell = (answers, silentMs, otherwise = 'answers') => (answers ? otherwise
   : element('strong', {class: 'error'}, silentMs === undefined ? 'silent' : `silent for ${duration(Number(silentMs))}`));
 

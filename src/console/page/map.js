@@ -19,7 +19,7 @@ function describe(info) {
 
 function replicaLine(replica) {
   const silent = !replica.leader && Number(replica.silentMs) >= 3000;
-  const state = replica.leader ? 'leads' : silent ? 'silent' : replica.learner ? 'learns' : 'follows';
+  const state = replica.leader ? 'leads' : silent ? 'silent' : replica.learner && !replica.nonVoter ? 'learns' : 'follows';
   return element('li', {class: silent ? 'error' : ''}, `replica ${replica.replicaId} at ${replica.endpoint} ${state}`);
 }
 

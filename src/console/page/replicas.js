@@ -5,7 +5,8 @@ const MOST_ROWS = 300;
 
 const time = (ms) => duration(Math.abs(Number(ms)));
 const alarming = (text) => element('strong', {class: 'error'}, text);
-const stateOf = (view) => (!view.answers ? alarming('silent') : view.leader ? 'leader' : view.learner ? 'learner' : 'follower');
+const stateOf = (view) =>
+  !view.answers ? alarming('silent') : view.leader ? 'leader' : view.nonVoter ? 'non-voter' : view.learner ? 'learner' : 'follower';
 
 function diskOf({diskFreeBytes: free, diskTotalBytes: total}) {
   return Number(total) === 0 ? '' : `${Math.round(100 * (1 - free / total))} % of ${bytes(total)}`;

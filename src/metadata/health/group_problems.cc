@@ -118,6 +118,7 @@ class GroupCheck {
         view.set_replica_id(replica.replica_id());
         view.set_endpoint(replica.endpoint());
         view.set_learner(replica.learner());
+        view.set_non_voter(replica.non_voter());
       }
     } else if (report) {
       group.views = health::ViewsOfLeader(shard.name(), report->statistics.replicas());

@@ -6,6 +6,7 @@
 #include "common/strings.h"
 #include "common/units.h"
 #include "node_planner/stops.h"
+#include "node_planner/survival.h"
 
 namespace terrane::metadata {
 
@@ -73,7 +74,9 @@ std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
     return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
   if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
   const auto left = survey_.policy.replace_after - survey_.snapshot.nodes[index].silent;
-  const auto has_roles = [](const v1::NodeInfo& one) { return one.roles_size() > 0; };
+  const auto has_roles = [](const v1::NodeInfo& one) {
+    return !std::ranges::all_of(one.roles(), &v1::NodeInfo::Role::non_voter);
+  };
   const auto silent = std::ranges::count_if(
       survey_.infos, [&](const v1::NodeInfo& one) { return has_roles(one) && !one.answers() && !one.retiring(); });
   const bool is_paused = 3 * silent > std::ranges::count_if(survey_.infos, has_roles);
@@ -99,7 +102,25 @@ std::string NodeProblems::Describe(node_planner::NodeIndex index) const {
                 is_last ? ", where no further node may fail. " : ". ", Remedy(index));
 }
 
+void NodeProblems::AddSurvival(v1::StatusResponse* response) const {
+  using node_planner::Member;
+  const std::optional<int> nodes = node_planner::SurvivedNodes(survey_.snapshot);
+  if (!nodes) return;
+  v1::Survival& survival = *response->mutable_survives();
+  survival.set_nodes(*nodes);
+  const auto regions = node_planner::SurvivedAmong(survey_.snapshot, [](const Member& one) { return one.region; });
+  survival.mutable_regions()->Add(regions.survived.begin(), regions.survived.end());
+  survival.mutable_needed_regions()->Add(regions.needed.begin(), regions.needed.end());
+  const auto domains = node_planner::SurvivedAmong(survey_.snapshot, [this](const Member& one) -> std::string {
+    if (one.node == node_planner::kNoNode || survey_.infos[one.node].failure_domain().empty()) return "";
+    return StrCat(one.region, one.region.empty() ? "" : "/", survey_.infos[one.node].failure_domain());
+  });
+  survival.mutable_failure_domains()->Add(domains.survived.begin(), domains.survived.end());
+  survival.mutable_needed_failure_domains()->Add(domains.needed.begin(), domains.needed.end());
+}
+
 void NodeProblems::AddTo(v1::StatusResponse* response) const {
+  AddSurvival(response);
   response->set_automatic_nodes(survey_.policy.automatic);
   google::protobuf::RepeatedPtrField<std::string> problems;
   for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index) {

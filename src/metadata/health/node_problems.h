@@ -28,6 +28,7 @@ class NodeProblems {
   const node_planner::Member* FindMember(const std::string& shard, uint64_t replica) const;
   bool MayBeGone(const v1::NodeInfo& info) const;
   std::string Describe(node_planner::NodeIndex index) const;
+  void AddSurvival(v1::StatusResponse* response) const;
   std::string Remedy(node_planner::NodeIndex index) const;
 
   NodeSurvey survey_;

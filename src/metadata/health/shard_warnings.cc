@@ -23,7 +23,9 @@ std::vector<std::string> WarningsAbout(const v1::Shard& shard, const balancer::P
     if (replica.learner()) continue;
     ++voters;
     const auto domain = shard.failure_domains().find(replica.replica_id());
-    if (domain != shard.failure_domains().end()) ++domains[domain->second];
+    const auto region = shard.regions().find(replica.replica_id());
+    if (domain != shard.failure_domains().end())
+      ++domains[(region == shard.regions().end() ? "" : region->second + "/") + domain->second];
   }
   for (const auto& [domain, count] : domains) {
     if (count == 1 || voters - count > voters / 2) continue;

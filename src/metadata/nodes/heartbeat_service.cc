@@ -105,7 +105,8 @@ class HeartbeatService final : public v1::NodeHeartbeats::CallbackService {
   }
 
   absl::StatusOr<v1::NodeRecord> Register(const v1::NodeHeartbeatRequest& request, MonotonicTime deadline) {
-    const v1::NodeRecord& reported = request.node();
+    v1::NodeRecord reported = request.node();
+    if (!node_.CheckLevel(kVersion02Level).ok()) reported.clear_region();
     const auto known = node_.Read([&](const State& state) -> std::optional<v1::NodeRecord> {
       const v1::NodeRecord* const record = RecordFor(state, reported);
       return record == nullptr ? std::nullopt : std::optional(*record);

@@ -82,6 +82,7 @@ void NodeLoop::Remember(const NodeSurvey& survey, uint64_t configuration, node_p
   }
   group->unchanged = std::chrono::duration_cast<std::chrono::milliseconds>(now - memory.changed);
   group->leader_rests = now - memory.leads_since < rest();
+  group->leader_bounces = group->leader_rests && memory.bounces > 0;
   group->busy = group->busy || now < memory.busy_until;
 }
 

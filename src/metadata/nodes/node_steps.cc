@@ -105,6 +105,8 @@ absl::Status CarryOut(Node& node, ReplicaFrontend& replicas, Surveyor& chunks, c
       return change(v1::ADD);
     case NodeStep::Kind::kAddPaired:
       return change(v1::ADD_PAIRED);
+    case NodeStep::Kind::kAddNonVoter:
+      return change(v1::ADD_NON_VOTER);
     case NodeStep::Kind::kPromote:
       return change(v1::PROMOTE);
     case NodeStep::Kind::kRemove:

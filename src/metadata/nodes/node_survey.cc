@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "balancer/policy.h"
 #include "common/endpoint.h"
+#include "common/region_names.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"
@@ -49,9 +50,11 @@ class NodeSurveyor {
   void AddNode(const v1::NodeRecord& record) {
     const int64_t hold_left_ms = std::max<int64_t>(0, record.hold_until_ms() - node_.clock()->Wall().count());
     node_planner::Node node{.number = record.number(),
-                            .domain = PlaceOf(record.failure_domain().empty() ? "node " + record.id()
-                                                                              : "domain " + record.failure_domain()),
+                            .domain = PlaceOf(record.failure_domain().empty()
+                                                  ? "node " + record.id()
+                                                  : StrCat("domain ", record.region(), " ", record.failure_domain())),
                             .host = PlaceOf(HostOf(record.address())),
+                            .region = record.region(),
                             .retiring = record.stage() == v1::NodeRecord::RETIRING,
                             .held = hold_left_ms > 0,
                             .runs_shard = !record.shard().empty(),
@@ -63,6 +66,7 @@ class NodeSurveyor {
     info.set_number(record.number());
     info.set_address(record.address());
     info.set_failure_domain(record.failure_domain());
+    info.set_region(record.region());
     info.set_answers(node.silent < kNodeSilence);
     info.set_silent_ms(node.silent.count());
     info.set_retiring(node.retiring);
@@ -93,6 +97,9 @@ class NodeSurveyor {
       member.set_replica_id(replica.replica_id());
       member.set_endpoint(replica.endpoint());
       member.set_learner(replica.learner());
+      member.set_non_voter(replica.non_voter());
+      const auto region = shard.regions().find(replica.replica_id());
+      if (region != shard.regions().end()) member.mutable_condition()->set_region(region->second);
     }
     AddGroup(std::move(group), members, shard.configuration());
   }
@@ -104,7 +111,9 @@ class NodeSurveyor {
       node_planner::Member& member = group.members.emplace_back();
       member.replica = status.replica_id();
       member.host = PlaceOf(HostOf(status.endpoint()));
+      member.region = status.condition().region();
       member.voter = !status.learner();
+      member.non_voter = status.non_voter();
       member.leads = status.leader();
       member.silent = std::chrono::milliseconds(status.silent_ms());
       member.answers = group.has_leader && member.silent < kMemberSilence;
@@ -118,6 +127,7 @@ class NodeSurveyor {
       member.node = index->second;
       // A node that has to start again for this role cannot answer before.
       const node_planner::Node& node = survey_.snapshot.nodes[member.node];
+      member.region = node.region;
       const bool runs_it =
           group.shard.empty() ? node.runs_metadata : survey_.records[member.node].shard() == group.shard;
       if (node.answers)
@@ -126,6 +136,7 @@ class NodeSurveyor {
       role.set_shard(group.shard);
       role.set_learner(status.learner());
       role.set_leader(status.leader());
+      role.set_non_voter(status.non_voter());
     }
     survey_.snapshot.groups.push_back(std::move(group));
     survey_.configurations.push_back(configuration);
@@ -153,6 +164,10 @@ std::chrono::seconds ReplaceAfterOf(const State& state) {
   return is_set ? std::chrono::seconds(seconds) : node_planner::Policy().replace_after;
 }
 
+std::vector<std::string> PreferredRegionsOf(const State& state) {
+  return ParseRegions(state.Setting(node_planner::kPreferredRegionsSetting)).value_or(std::vector<std::string>());
+}
+
 node_planner::Policy NodePolicyOf(const State& state) {
   node_planner::Policy policy;
   policy.automatic = state.feature_level() >= kNodesLevel && state.Setting(node_planner::kAutomaticSetting) == "on";
@@ -160,6 +175,10 @@ node_planner::Policy NodePolicyOf(const State& state) {
   if (int spares = 0; absl::SimpleAtoi(state.Setting(node_planner::kSparesSetting), &spares)) policy.spares = spares;
   // Unless the operator wants one copy, a single node grows to three.
   policy.copies = std::max(WantedCopies(state), state.Setting(balancer::kCopiesSetting).empty() ? 3 : 1);
+  policy.preferred_regions = PreferredRegionsOf(state);
+  policy.voting_regions =
+      ParseRegions(state.Setting(node_planner::kVotingRegionsSetting)).value_or(policy.voting_regions);
+  policy.non_voters = ParseRegionCounts(state.Setting(node_planner::kNonVotersSetting)).value_or(policy.non_voters);
   return policy;
 }
 

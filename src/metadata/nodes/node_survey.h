@@ -25,6 +25,7 @@ struct NodeSurvey {
 };
 
 std::chrono::seconds ReplaceAfterOf(const State& state);
+std::vector<std::string> PreferredRegionsOf(const State& state);
 node_planner::Policy NodePolicyOf(const State& state);
 
 // Call it on the leader. Does not block. Leaves out what needs a memory of earlier surveys.

@@ -6,12 +6,14 @@
 
 #include "absl/strings/str_join.h"
 #include "common/plural.h"
+#include "common/region_names.h"
 #include "common/status.h"
 #include "common/units.h"
 #include "metadata/node.h"
 #include "metadata/nodes/node_steps.h"
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"
+#include "node_planner/regions.h"
 #include "node_planner/stops.h"
 #include "rpc/unary.h"
 #include "terrane/v1/nodes.grpc.pb.h"
@@ -37,6 +39,7 @@ class NodesService final : public v1::Nodes::CallbackService {
       const NodeSurvey survey = SurveyNodes(node_);
       response->mutable_nodes()->Add(survey.infos.begin(), survey.infos.end());
       response->set_automatic(survey.policy.automatic);
+      for (const std::string& region : survey.policy.preferred_regions) response->add_preferred_regions(region);
       return absl::OkStatus();
     });
   }
@@ -145,11 +148,30 @@ class NodesService final : public v1::Nodes::CallbackService {
   }
 
   // An older report may not know of a node that has just died.
-  void AwaitNewReport(const std::string& shard, MonotonicTime deadline) const {
+  void AwaitNewReports(const NodeSurvey& survey, const node_planner::NodeList& nodes, MonotonicTime deadline) const {
     const MonotonicTime asked = node_.clock()->Now();
     const MonotonicTime end = std::min<MonotonicTime>(asked + kShardSilence, (asked + deadline) / 2);
-    while (!shard.empty() && node_.registry().SilentSince(shard) <= asked && node_.clock()->Now() < end)
-      std::this_thread::sleep_for(kBetweenLooksAtReports);
+    for (const node_planner::NodeIndex index : nodes) {
+      const std::string& shard = survey.records[index].shard();
+      while (!shard.empty() && node_.registry().SilentSince(shard) <= asked && node_.clock()->Now() < end)
+        std::this_thread::sleep_for(kBetweenLooksAtReports);
+    }
+  }
+
+  // At least one.
+  absl::StatusOr<node_planner::NodeList> Find(const NodeSurvey& survey, const v1::MaintainNodeRequest& request) const {
+    node_planner::NodeList nodes;
+    if (request.region().empty()) {
+      TERRANE_ASSIGN_OR_RETURN(nodes.emplace_back(), Find(survey, request.node()));
+      return nodes;
+    }
+    if (!request.node().empty()) return InvalidArgument("node, region: give only one of them");
+    TERRANE_RETURN_IF_ERROR(Annotate(CheckRegionName(request.region()), "region"));
+    for (node_planner::NodeIndex index = 0; index < survey.records.size(); ++index) {
+      if (survey.records[index].region() == request.region()) nodes.push_back(index);
+    }
+    if (nodes.empty()) return NotFound("no node is in the region ", request.region(), " (terrane region list)");
+    return nodes;
   }
 
   absl::Status MaintainNode(const v1::MaintainNodeRequest& request, MonotonicTime deadline,
@@ -157,22 +179,31 @@ class NodesService final : public v1::Nodes::CallbackService {
     if (request.hold_ms() < 0 || request.hold_ms() > kLongestHold.count())
       return InvalidArgument("hold_ms: a hold lasts at most 7 days");
     NodeSurvey survey = SurveyNodes(node_);
-    TERRANE_ASSIGN_OR_RETURN(node_planner::NodeIndex index, Find(survey, request.node()));
-    if (!request.end()) AwaitNewReport(survey.records[index].shard(), deadline);
+    TERRANE_ASSIGN_OR_RETURN(node_planner::NodeList nodes, Find(survey, request));
+    if (!request.end()) AwaitNewReports(survey, nodes, deadline);
     std::lock_guard lock(mutex_);
     survey = SurveyNodes(node_);
-    TERRANE_ASSIGN_OR_RETURN(index, Find(survey, request.node()));
-    *response->mutable_node() = survey.infos[index];
-    if (survey.infos[index].answers()) response->set_reason(node_planner::WhyNotStop(survey.snapshot, index));
+    TERRANE_ASSIGN_OR_RETURN(nodes, Find(survey, request));
+    *response->mutable_node() = survey.infos[nodes.front()];
+    std::vector<std::string> ids;
+    bool any_answers = false;
+    for (const node_planner::NodeIndex index : nodes) {
+      const v1::NodeInfo& info = survey.infos[index];
+      ids.push_back(survey.records[index].id());
+      any_answers = any_answers || info.answers();
+      const auto leads = std::ranges::count(info.roles(), true, &v1::NodeInfo::Role::leader);
+      response->set_leaders(response->leaders() + static_cast<int32_t>(leads));
+    }
+    if (any_answers) response->set_reason(node_planner::WhyNotStop(survey.snapshot, nodes));
     response->set_may_stop(response->reason().empty());
     if (request.dry_run() || (!request.end() && !response->may_stop())) return absl::OkStatus();
     const int64_t hold_ms = request.end() ? 0 : request.hold_ms() == 0 ? kUsualHold.count() : request.hold_ms();
-    const uint64_t number = response->node().number();
-    v1::MetadataCommand command = CommandForNodes(
-        NodeChanges::HOLD, {survey.records[index].id()},
-        request.end()
-            ? StrCat("an operator ends the maintenance of node ", number)
-            : StrCat("an operator maintains node ", number, " for up to ", FormatMillis(static_cast<double>(hold_ms))));
+    const std::string name =
+        request.region().empty() ? StrCat("node ", response->node().number()) : "the region " + request.region();
+    v1::MetadataCommand command = CommandForNodes(NodeChanges::HOLD, ids,
+                                                  request.end() ? "an operator ends the maintenance of " + name
+                                                                : StrCat("an operator maintains ", name, " for up to ",
+                                                                         FormatMillis(static_cast<double>(hold_ms))));
     command.mutable_change_nodes()->set_hold_ms(hold_ms);
     TERRANE_RETURN_IF_ERROR(node_.Commit(std::move(command), deadline).status());
     response->mutable_node()->set_hold_left_ms(hold_ms);

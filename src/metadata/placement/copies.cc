@@ -11,9 +11,13 @@
 namespace terrane::metadata {
 namespace {
 
+int VotersAndLearnersOf(const v1::Shard& shard) {
+  return static_cast<int>(std::ranges::count(shard.replicas(), false, &v1::ShardReplica::non_voter));
+}
+
 // Stays the same while one replica is replaced, or copies its data again.
 int DesignedCopies(const v1::Shard& shard) {
-  if (VotersOf(shard) >= 4 && shard.replicas_size() >= 5) return 5;
+  if (VotersOf(shard) >= 4 && VotersAndLearnersOf(shard) >= 5) return 5;
   return VotersOf(shard) >= 2 ? 3 : 1;
 }
 
@@ -54,7 +58,7 @@ std::vector<std::string> WarningsAboutCopies(const State& state) {
     if (VotersOf(shard) >= wanted) continue;
     warnings.push_back(StrCat("shard ", name, " is incomplete and gets no chunks: it has ",
                               tools::Plural(VotersOf(shard), "voter"), ", and the cluster wants ", wanted, " copies. ",
-                              shard.replicas_size() >= wanted
+                              VotersAndLearnersOf(shard) >= wanted
                                   ? "Its other replicas are copying the data"
                                   : StrCat("Add replicas, or change ", balancer::kCopiesSetting)));
   }

@@ -24,9 +24,7 @@ v1::Catalog CatalogOf(const State& state) {
   for (const auto& [id, entry] : state.collections()) {
     // A restore makes the entries of global indexes anew.
     if (entry.record.state() != v1::Collection::READY || entry.record.entries_of() != 0) continue;
-    v1::Collection& saved = *catalog.add_collections() = entry.record;
-    saved.clear_resharding();
-    for (v1::Index& index : *saved.mutable_indexes()) index.clear_global();
+    *catalog.add_collections() = AsInBackups(entry.record);
     for (const auto& [min, chunk] : entry.chunks) *catalog.add_chunks() = chunk;
   }
   for (const auto& [name, user] : state.users()) *catalog.add_users() = user;

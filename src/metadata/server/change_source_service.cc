@@ -57,6 +57,11 @@ absl::StatusOr<v1::ChangeSourcesResponse> SourcesNow(Node& node, ConcernedShards
     TERRANE_RETURN_IF_ERROR(
         node.Read([&](const State& state) { return AddSchemaChanges(state, request.scope(), from, &sources); }));
   }
+  if (request.with_catalog()) {
+    TERRANE_RETURN_IF_ERROR(Annotate(node.CheckLevel(kVersion02Level), "backups by the shards"));
+    TERRANE_RETURN_IF_ERROR(
+        node.Read([&](const State& state) { return AddCatalogChanges(state, from, request.until(), &sources); }));
+  }
   // The times in the state may be later than this node's clock, if another node has led before.
   node.Read([&](const State& state) {
     clock.ObserveOwn(state.name_changes().empty() ? state.names_known_after()

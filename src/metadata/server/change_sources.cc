@@ -82,6 +82,19 @@ absl::StatusOr<v1::ChangeSourcesResponse> SourcesOfChanges(const State& state, s
   return sources;
 }
 
+absl::Status AddCatalogChanges(const State& state, uint64_t from, uint64_t until, v1::ChangeSourcesResponse* sources) {
+  const CatalogHistory& history = state.catalog_history();
+  if (from <= history.known_after()) {
+    return MakeStatus(absl::StatusCode::kOutOfRange,
+                      "the metadata service knows the changes of collections only since ",
+                      UtcText(WallOfHybrid(history.known_after())));
+  }
+  for (auto change = std::ranges::lower_bound(history.changes(), from, {}, &v1::CatalogChange::hybrid_time);
+       change != history.changes().end() && change->hybrid_time() <= until; ++change)
+    *sources->add_catalog() = *change;
+  return absl::OkStatus();
+}
+
 absl::Status AddSchemaChanges(const State& state, std::string_view scope, uint64_t from,
                               v1::ChangeSourcesResponse* sources) {
   if (from <= state.schemas_known_after()) {

@@ -17,5 +17,7 @@ absl::StatusOr<v1::ChangeSourcesResponse> SourcesOfChanges(const State& state, s
 // Adds what expanded events need. Errors as above.
 absl::Status AddSchemaChanges(const State& state, std::string_view scope, uint64_t from,
                               v1::ChangeSourcesResponse* sources);
+// Adds the changes of the catalog from `from` up to `until`. kOutOfRange: some are forgotten.
+absl::Status AddCatalogChanges(const State& state, uint64_t from, uint64_t until, v1::ChangeSourcesResponse* sources);
 
 }  // namespace terrane::metadata

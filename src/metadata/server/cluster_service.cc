@@ -28,6 +28,7 @@
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
 #include "metadata/nodes/heartbeat_service.h"
+#include "metadata/nodes/node_survey.h"
 #include "metadata/nodes/nodes_service.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "metadata/placement/copies.h"
@@ -331,10 +332,11 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       const bool travels_with_routes = IsRequestSetting(request->name()) || request->name() == access::kSha1Setting ||
                                        request->name() == kCompatibilitySetting ||
                                        request->name() == kCertificatesSetting;
-      if (travels_with_routes && !request->value().empty()) {
+      if ((travels_with_routes || request->name().starts_with("regions.")) && !request->value().empty()) {
         TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
         TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion02Level));
       }
+      TERRANE_RETURN_IF_ERROR(CheckMostCopies(request->name(), request->value(), node_.Read(NodePolicyOf)));
       if (request->name() == kCertificatesSetting && request->value() == kBoundCertificates) {
         if (const auto peer = rpc::PeerBindings::OfProcess().UnexpectedPeer(Clock::System()->Now())) {
           return FailedPrecondition("this would lock out the process with the certificate of ", *peer,

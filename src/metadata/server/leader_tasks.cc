@@ -78,6 +78,8 @@ void LeaderTasks::OnLeaderStart(Term term) {
   HybridClock& hybrid = node_.command_times().clock();
   node_.Read([&](const State& state) {
     if (!state.name_changes().empty()) hybrid.ObserveOwn(state.name_changes().back().hybrid_time());
+    if (const auto& catalog = state.catalog_history().changes(); !catalog.empty())
+      hybrid.ObserveOwn(catalog.back().hybrid_time());
     if (!state.schema_changes().empty()) hybrid.ObserveOwn(state.schema_changes().back().hybrid_time());
   });
   hybrid.RunOnFromLog();

@@ -11,6 +11,7 @@
 #include "common/request_settings.h"
 #include "common/status.h"
 #include "metadata/node.h"
+#include "metadata/nodes/node_survey.h"
 #include "metadata/replica_set_election.h"
 #include "metadata/server/event_parts.h"
 #include "metadata/server/find_shard.h"
@@ -226,6 +227,9 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(request->address()), "address"));
       v1::ReplicaSetHeartbeatRequest heard = *request;
       heard.set_address(DescribeProxy(request->address(), 0, peer).endpoint());
+      // Drivers send their writes to the primary, so it should be near the leaders.
+      const std::vector<std::string> preferred = node_.Read(PreferredRegionsOf);
+      if (!preferred.empty() && heard.region() != preferred.front()) heard.set_declines(true);
       std::lock_guard lock(elections_mutex_);
       *response = elections_[heard.name()].Heartbeat(heard, node_.clock()->Now(), node_.clock()->Wall());
       return absl::OkStatus();
@@ -366,6 +370,13 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         command.set_request_id(NewUniqueBytes());
         TERRANE_RETURN_IF_ERROR(node_.Commit(std::move(command), call.DeadlineOr(kMetadataDeadline)).status());
         shard = node_.Read(find);
+      }
+      if (shard && node_.CheckLevel(kVersion02Level).ok()) {
+        if (std::optional<v1::MetadataCommand> command = NewsOfRegions(*request, *shard)) {
+          command->set_request_id(NewUniqueBytes());
+          TERRANE_RETURN_IF_ERROR(node_.Commit(*std::move(command), call.DeadlineOr(kMetadataDeadline)).status());
+          shard = node_.Read(find);
+        }
       }
       if (node_.registry().Heard(*request) && shard) {
         v1::WatchEvent event;

@@ -64,6 +64,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AnnounceNode& command)
   record.set_address(reported.address());
   record.set_address_version(std::max(record.address_version(), reported.address_version()));
   record.set_failure_domain(reported.failure_domain());
+  record.set_region(reported.region());
   record.set_shard(reported.shard());
   record.set_metadata(reported.metadata());
   Change();

@@ -47,6 +47,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::NoteFailureDomain& com
   return absl::OkStatus();
 }
 
+absl::Status Transition::Apply(const v1::MetadataCommand::NoteRegions& command) {
+  TERRANE_ASSIGN_OR_RETURN(v1::Shard* const shard, LiveShard(command.shard()));
+  Change();
+  *shard->mutable_regions() = command.regions();
+  *out_.delta.add_shards() = *shard;
+  return absl::OkStatus();
+}
+
 absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) {
   const std::set<std::string> names(command.names().begin(), command.names().end());
   for (const std::string& name : names) TERRANE_RETURN_IF_ERROR(LiveShard(name).status());

@@ -44,7 +44,7 @@ inline bool HasUserOfVersion02(const v1::MetadataCommand& command) {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
-  if (command.set_setting().has_expected()) return kVersion02Level;
+  if (command.set_setting().has_expected() || !command.announce_node().node().region().empty()) return kVersion02Level;
   if (HasUserOfVersion02(command)) return kVersion02Level;
   // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}, or a later hashed one.
   for (const std::string* key : {&command.create_collection().shard_key(), &command.shard_collection().shard_key(),
@@ -135,6 +135,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kFoldChunks:
     case Command::kAdvanceGlobalIndex:
     case Command::kConfigureBalancing:
+    case Command::kNoteRegions:
       return kVersion02Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

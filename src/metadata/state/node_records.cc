@@ -26,7 +26,8 @@ bool HasNumber(const State& state, uint64_t number) {
 bool HasNews(const v1::NodeRecord& reported, const v1::NodeRecord& known) {
   return reported.id() != known.id() || reported.address() != known.address() ||
          reported.address_version() > known.address_version() || reported.failure_domain() != known.failure_domain() ||
-         reported.shard() != known.shard() || reported.metadata() != known.metadata();
+         reported.region() != known.region() || reported.shard() != known.shard() ||
+         reported.metadata() != known.metadata();
 }
 
 // A new member does not run its role yet, and a group learns of a new address later than the record.

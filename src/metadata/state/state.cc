@@ -29,6 +29,15 @@ Applied State::Apply(const v1::MetadataCommand& command) {
   absl::Status status = transition.Run(command);
   transition.FitIndexes();
   for (const uint32_t id : out.collections) SortOut(id);
+  if (transition.changed() && feature_level() >= kVersion02Level && CatalogHistory::Concerns(command)) {
+    std::set<uint32_t> touched(out.collections.begin(), out.collections.end());
+    for (const v1::Collection& collection : out.delta.collections()) touched.insert(collection.id());
+    touched.insert(out.result.collection().id());
+    for (const uint32_t id : touched) {
+      if (const CollectionEntry* const entry = FindCollection(CollectionId(id)))
+        catalog_history_.Note(entry->record, command.hybrid_time());
+    }
+  }
   for (const auto& [note, history] :
        {std::pair(&command.note(), &history_), std::pair(&command.node_note(), &node_history_)}) {
     if (!transition.changed() || note->empty()) continue;
@@ -141,6 +150,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.replace_lost_chunk());
     case v1::MetadataCommand::kNoteFailureDomain:
       return Apply(command.note_failure_domain());
+    case v1::MetadataCommand::kNoteRegions:
+      return Apply(command.note_regions());
     case v1::MetadataCommand::kStartResharding:
       return Apply(command.start_resharding());
     case v1::MetadataCommand::kSteerResharding:
@@ -406,6 +417,7 @@ v1::MetadataState State::ToProto() const {
   proto.mutable_schema_changes()->Add(schema_changes_.begin(), schema_changes_.end());
   proto.set_schemas_known_after(schemas_known_after_);
   proto.set_names_known_after(names_known_after_);
+  catalog_history_.Save(&proto);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
@@ -453,6 +465,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   state.schema_changes_.assign(proto.schema_changes().begin(), proto.schema_changes().end());
   state.schemas_known_after_ = proto.schemas_known_after();
   state.names_known_after_ = proto.names_known_after();
+  state.catalog_history_.Load(proto);
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;

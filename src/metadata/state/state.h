@@ -33,6 +33,7 @@
 #include "access/roles.h"
 #include "common/feature_level.h"
 #include "common/ids.h"
+#include "metadata/state/catalog_history.h"
 #include "metadata/state/chunk_table.h"
 #include "terrane/v1/metadata.pb.h"
 #include "terrane/v1/metadata_state.pb.h"
@@ -123,6 +124,7 @@ class State {
   const std::deque<v1::SchemaChange>& schema_changes() const { return schema_changes_; }
   uint64_t schemas_known_after() const { return schemas_known_after_; }
   uint64_t names_known_after() const { return names_known_after_; }
+  const CatalogHistory& catalog_history() const { return catalog_history_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   // Whether the move waits for its turn among those of a fold.
   bool WaitsInFold(const v1::Migration& record) const;
@@ -180,6 +182,7 @@ class State {
   std::deque<v1::SchemaChange> schema_changes_;
   uint64_t schemas_known_after_ = 0;
   uint64_t names_known_after_ = 0;
+  CatalogHistory catalog_history_;  // from feature level 20 on
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;

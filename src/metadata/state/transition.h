@@ -138,6 +138,7 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::RemoveShard& command);
   absl::Status Apply(const v1::MetadataCommand::ReplaceLostChunk& command);
   absl::Status Apply(const v1::MetadataCommand::NoteFailureDomain& command);
+  absl::Status Apply(const v1::MetadataCommand::NoteRegions& command);
   // Refuses the command if the shard is unknown or removed.
   absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
   void LoseChunks(const v1::MetadataCommand::RemoveShard& command);

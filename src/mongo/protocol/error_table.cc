@@ -64,6 +64,7 @@ std::span<const ErrorRow> ErrorTable() {
       {Code::kConflictingOperationInProgress, "ConflictingOperationInProgress", {Detail::MIGRATION_CONFLICT}},
       {Code::kNamespaceNotSharded, "NamespaceNotSharded"},
       {Code::kDocumentValidationFailure, "DocumentValidationFailure", {Detail::INVALID_DOCUMENT}},
+      {Code::kFailedToSatisfyReadPreference, "FailedToSatisfyReadPreference", {Detail::NO_REPLICA_IN_REGION}},
       {Code::kCappedPositionLost, "CappedPositionLost"},
       {Code::kCursorInUse, "CursorInUse"},
       {Code::kExceededMemoryLimit, "ExceededMemoryLimit", {General::kResourceExhausted}},

@@ -66,6 +66,7 @@ enum class Code : int32_t {
   kConflictingOperationInProgress = 117,
   kNamespaceNotSharded = 118,
   kDocumentValidationFailure = 121,
+  kFailedToSatisfyReadPreference = 133,
   kCappedPositionLost = 136,
   kCursorInUse = 143,
   kExceededMemoryLimit = 146,

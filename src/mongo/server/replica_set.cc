@@ -64,6 +64,7 @@ void AppendRole(const Shared& shared, const Topology::State& topology, std::stri
   for (const std::string& host : set.hosts()) hosts.Add(host);
   out->Append("setName", shared.topology.set_name()).Append("setVersion", kVersionOfSet);
   out->Append("hosts", hosts).Append("secondary", !is_primary);
+  if (!shared.proxy.region.empty()) out->Append("tags", Object("region", shared.proxy.region));
   // Before the first answer of the metadata service, the own address may be 0.0.0.0.
   if (!set.primary().empty()) out->Append("primary", set.primary()).Append("me", set.me());
   const Value now = Value::Date(Clock::System()->Wall().count());

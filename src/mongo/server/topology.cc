@@ -2,9 +2,11 @@
 
 namespace terrane::mongo {
 
-void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address) {
+void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address,
+                    const std::string& region) {
   pose_ = Pose::kReplicaSet;
   set_name_ = name;
+  region_ = region;
   state_.set.add_hosts(address);
   state_.set.set_me(address);
   advertised_ = address;
@@ -27,6 +29,7 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
   v1::ReplicaSetHeartbeatRequest request;
   request.set_name(set_name_);
   request.set_address(address);
+  request.set_region(region_);
   while (true) {
     {
       std::lock_guard lock(mutex_);

@@ -29,7 +29,7 @@ class Topology {
   };
 
   // From now on, the proxy poses as a member of this replica set. Call it before the first request, and Stop later.
-  void Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address);
+  void Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address, const std::string& region);
   // The member leaves the set, and soon returns with this address.
   void Advertise(std::string address);
   // Drivers should ask again, although the state is the same.
@@ -57,6 +57,7 @@ class Topology {
 
   Pose pose_ = Pose::kMongos;
   std::string set_name_;
+  std::string region_;
   std::mutex mutex_;
   std::condition_variable leaves_;
   std::condition_variable changed_;

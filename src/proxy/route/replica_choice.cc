@@ -2,7 +2,10 @@
 
 #include <algorithm>
 #include <numeric>
+#include <tuple>
 #include <utility>
+
+#include "absl/container/inlined_vector.h"
 
 namespace terrane::proxy {
 namespace {
@@ -17,27 +20,62 @@ constexpr std::chrono::milliseconds kShortestSilence(200);
 constexpr size_t kReadsThatCount = 4;
 constexpr int kSlowFactor = 4;
 constexpr std::chrono::milliseconds kSlowMargin(50);
+constexpr std::chrono::milliseconds kBetweenDistances(100);
 
 }  // namespace
 
-void ReplicaChoice::SetReplicas(const std::vector<std::string>& endpoints) {
+void ReplicaChoice::SetReplicas(const std::vector<std::string>& endpoints, const std::vector<std::string>& regions) {
   std::vector<Replica> replicas;
-  for (const std::string& endpoint : endpoints) {
-    const Replica* const known = Find(endpoint);
-    replicas.push_back(known != nullptr ? *known : Replica{.endpoint = endpoint, .durations = {}});
+  for (size_t i = 0; i < endpoints.size(); ++i) {
+    const Replica* const known = Find(endpoints[i]);
+    replicas.push_back(known != nullptr ? *known : Replica{.endpoint = endpoints[i], .durations = {}});
+    replicas.back().region = i < regions.size() ? regions[i] : "";
   }
   replicas_ = std::move(replicas);
+  next_distances_ = {};
 }
 
-std::string ReplicaChoice::Choose(const std::string& leader, const std::vector<std::string>& tried) {
-  const auto rank = [&](const Replica& replica) { return replica.skipped ? 2 : replica.endpoint == leader ? 1 : 0; };
-  std::vector<const Replica*> best;
-  for (const Replica& replica : replicas_) {
-    if (std::ranges::count(tried, replica.endpoint) > 0) continue;
-    if (!best.empty() && rank(replica) < rank(*best.front())) best.clear();
-    if (best.empty() || rank(replica) == rank(*best.front())) best.push_back(&replica);
+void ReplicaChoice::UpdateDistances(std::string_view own_region, const DistanceOf& distance_of, MonotonicTime now) {
+  if (now < next_distances_ || replicas_.size() < 2) return;
+  next_distances_ = now + kBetweenDistances;
+  for (Replica& replica : replicas_) {
+    const bool is_here = !own_region.empty() && replica.region == own_region;
+    replica.distance = is_here ? Distance(0) : distance_of(replica.endpoint);
   }
-  return best.empty() ? leader : best[turn_++ % best.size()]->endpoint;
+}
+
+int ReplicaChoice::PlaceInRegions(const Replica& replica, bool leads, const v1::ReadOptions& read) const {
+  if (read.regions().empty() || std::ranges::all_of(replicas_, [](const Replica& one) { return one.region.empty(); }))
+    return 0;
+  for (int place = 0; place < read.regions_size(); ++place) {
+    if (read.regions(place).empty() || read.regions(place) == replica.region) return place;
+  }
+  return leads && read.or_leader() ? read.regions_size() : -1;
+}
+
+std::string ReplicaChoice::Choose(const std::string& leader, const std::vector<std::string>& tried,
+                                  const v1::ReadOptions& read) {
+  absl::InlinedVector<const Replica*, 10> best;
+  std::tuple<bool, int, bool> best_rank;
+  for (const Replica& replica : replicas_) {
+    const bool leads = replica.endpoint == leader;
+    const int place = PlaceInRegions(replica, leads, read);
+    if (place < 0 || std::ranges::count(tried, replica.endpoint) > 0) continue;
+    const std::tuple rank(replica.skipped, place, leads && !read.nearest() && !replica.skipped);
+    if (!best.empty() && rank > best_rank) continue;
+    if (rank < best_rank) best.clear();
+    best.push_back(&replica);
+    best_rank = rank;
+  }
+  if (best.empty()) return "";
+  const auto drop = [&best](const auto& is_worse) {
+    if (!std::ranges::all_of(best, is_worse))
+      best.erase(std::remove_if(best.begin(), best.end(), is_worse), best.end());
+  };
+  const Distance nearest = std::ranges::min(best, {}, &Replica::distance)->distance;
+  drop([nearest](const Replica* one) { return !IsAsNear(one->distance, nearest); });
+  drop([&leader](const Replica* one) { return one->endpoint == leader && !one->skipped; });
+  return best[turn_++ % best.size()]->endpoint;
 }
 
 std::string ReplicaChoice::TakeProbe(MonotonicTime now) {
@@ -61,11 +99,13 @@ void ReplicaChoice::Note(std::string_view endpoint, Outcome outcome, MonotonicTi
     return Skip(replica, now);
   }
   if (!timed_out) replica->answered = now;
+  const Distance way = replica->distance == kUnknownDistance ? Distance(0) : replica->distance;
+  const auto duration = std::max<std::chrono::nanoseconds>(now - sent - way, {});
   if (replica->skipped) {
-    if (timed_out || IsSlow(*replica, now - sent)) return Skip(replica, now);
+    if (timed_out || IsSlow(*replica, duration)) return Skip(replica, now);
     replica->skipped = false;
   }
-  replica->durations.push_back(now - sent);
+  replica->durations.push_back(duration);
   if (replica->durations.size() > kReadsThatCount) replica->durations.pop_front();
   if (replica->durations.size() < kReadsThatCount) return;
   replica->timed_out = false;

@@ -151,9 +151,23 @@ void RoutedCall::Send(MonotonicTime now) {
   link_ = environment_->links->For(route_.shard);
   endpoint_ = link_->Leader();
   sent_ = now;
-  if (AnyReplica()) {
+  if (AnyReplica() && !endpoint_.empty()) {
     if (replicas_tried_.empty()) Probe(now);
-    endpoint_ = link_->WithChoice([&](ReplicaChoice& choice) { return choice.Choose(endpoint_, replicas_tried_); });
+    endpoint_ = link_->WithChoice([&](ReplicaChoice& choice) {
+      if (environment_->distance_of) choice.UpdateDistances(environment_->region, environment_->distance_of, now);
+      return choice.Choose(endpoint_, replicas_tried_, Read());
+    });
+    if (endpoint_.empty() && (!replicas_tried_.empty() || Read().regions().empty() || Read().or_leader())) {
+      replicas_tried_.clear();
+      if (last_error_.ok()) last_error_ = Unavailable("no replica of shard ", route_.shard, " can be asked");
+      return Pause();
+    }
+    if (endpoint_.empty()) {
+      return End(CallEnd::kAnswered,
+                 rpc::WithReason(FailedPrecondition("shard ", route_.shard, " has no replica that fits the regions or ",
+                                                    "tags of this read (terrane region list)"),
+                                 v1::ErrorDetail::NO_REPLICA_IN_REGION));
+    }
   }
   if (endpoint_.empty()) {
     last_error_ = Unavailable("no endpoint of shard ", route_.shard, " is known");

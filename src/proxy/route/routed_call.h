@@ -81,6 +81,8 @@ struct CallEnvironment {
   frames::PeerFinder* frames = nullptr;  // null: all requests travel by gRPC
   rpc::RetryPolicy retries;
   std::function<void()> on_silence = nullptr;  // a shard's presumed leader has not answered; may be null
+  std::string region;                          // of this proxy; empty: unknown
+  DistanceOf distance_of = nullptr;            // null: all replicas are equally near
 };
 
 // The request that a call belongs to.
@@ -137,7 +139,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual void TransmitCopy(Transmission* transmission, const routing::ChunkRoute& route,
                             std::function<void(absl::Status)> then) = 0;
   // For such a read: how old the data may be. 0: as the shard chooses.
-  virtual std::chrono::milliseconds MaxStaleness() const = 0;
+  virtual const v1::ReadOptions& Read() const = 0;
+  std::chrono::milliseconds MaxStaleness() const { return std::chrono::milliseconds(Read().max_staleness_ms()); }
   // Whether all keys of the request lie in the route's range. The key given to the constructor does.
   virtual bool Fits(const routing::ChunkRoute& route) const = 0;
   virtual int64_t Bytes() const = 0;
@@ -301,9 +304,9 @@ class ShardCall final : public RoutedCall {
                          [copy, done = std::move(done)](absl::Status status) { done(std::move(status)); });
     }
   }
-  std::chrono::milliseconds MaxStaleness() const override {
-    if constexpr (requires { request.read(); }) return std::chrono::milliseconds(request.read().max_staleness_ms());
-    return {};
+  const v1::ReadOptions& Read() const override {
+    if constexpr (requires { request.read(); }) return request.read();
+    return v1::ReadOptions::default_instance();
   }
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
   int64_t Bytes() const override { return request.ByteSizeLong(); }

@@ -28,7 +28,7 @@ size_t ShardLink::replicas() const {
 std::string ShardLink::Update(const routing::ShardEndpoints& endpoints) {
   tracker_.SetEndpoints(endpoints.replicas);
   replicated_ = endpoints.replicas.size() > 1;
-  WithChoice([&](ReplicaChoice& choice) { choice.SetReplicas(endpoints.replicas); });
+  WithChoice([&](ReplicaChoice& choice) { choice.SetReplicas(endpoints.replicas, endpoints.regions); });
   std::unique_lock lock(mutex_);
   replicas_ = endpoints.replicas;
   // Use the announced leader only if it has changed. An old heartbeat must not replace what the replicas themselves

@@ -39,6 +39,7 @@ struct Entrance {
   Questions* questions = nullptr;
   const frames::Clients* shard_connections = nullptr;
   bool is_in_node = false;  // so this process may serve a shard too
+  std::string region;       // empty: unknown
   std::chrono::milliseconds default_deadline{};
   std::function<void()> interrupt;  // ProxyServer::Interrupt
 };

@@ -14,6 +14,10 @@ std::vector<std::string> OpenDoors(const Protection& protection) {
                            protection.needs_certificate ? "every client with a certificate" : programs,
                            " may do everything (", optional ? "terrane-mongod --auth" : "terrane user create", ")"));
   }
+  if (protection.also_unencrypted) {
+    doors.push_back(StrCat("TLS is not required yet: ", programs, " can connect without it",
+                           protection.users ? ", and pose as a process of the cluster" : "", " (tls-mode)"));
+  }
   if (!protection.tls && protection.beyond_loopback)
     doors.emplace_back("no TLS: data crosses the network unencrypted (terrane certificates create)");
   if (protection.users && !protection.tls) {

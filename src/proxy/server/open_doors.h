@@ -9,6 +9,7 @@ namespace terrane::proxy {
 struct Protection {
   bool beyond_loopback = false;  // a process of the cluster has another address than a loopback one
   bool tls = false;
+  bool also_unencrypted = false;
   bool needs_certificate = false;  // of every client of this proxy
   bool names_kind = false;         // the certificate of this proxy says what kind of process it is for
   bool users = false;

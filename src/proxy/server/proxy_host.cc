@@ -32,7 +32,9 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .in_flight = &in_flight_,
             .frames = frames,
             .retries = {.random = options_.random},
-            .on_silence = options_.on_silence};
+            .on_silence = options_.on_silence,
+            .region = options_.region,
+            .distance_of = options_.distance_of};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
                  &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
                  options_.hybrid};

@@ -37,6 +37,8 @@ class ProxyHost {
     Random* random = nullptr;                    // for simulations with one thread; null: the system's randomness
     std::function<void()> on_silence = nullptr;  // as in CallEnvironment
     TransactionSizes transaction_sizes{};
+    std::string region{};  // this one and the next: as in CallEnvironment
+    DistanceOf distance_of = nullptr;
   };
   explicit ProxyHost(Options options);
 

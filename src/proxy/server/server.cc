@@ -20,6 +20,7 @@
 #include "health/process_reports.h"
 #include "proxy/changes/change_streams.h"
 #include "proxy/pipeline/temporary_files.h"
+#include "proxy/server/backup_jobs_service.h"
 #include "proxy/server/backup_service.h"
 #include "proxy/server/cluster_forwarder.h"
 #include "proxy/server/diagnostics_service.h"
@@ -35,6 +36,7 @@
 #include "proxy/server/transport_report.h"
 #include "rpc/address_map.h"
 #include "rpc/clock_link.h"
+#include "rpc/distances.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/server.h"
 #include "rpc/shared_listener.h"
@@ -92,7 +94,9 @@ class ProxyServerImpl final : public ProxyServer {
                .timer = &timer_,
                .spill = options_.directory.empty() || options_.max_spill_bytes == 0 ? nullptr : &temporary_files_,
                .administer = std::bind_front(&ProxyServerImpl::Administer, this),
-               .on_silence = [this] { isolation_.NoteSilence(); }}),
+               .on_silence = [this] { isolation_.NoteSilence(); },
+               .region = options_.region,
+               .distance_of = rpc::KnownDistance}),
         guard_({.limits = options_.limits,
                 .audit_log = options_.audit_log,
                 .audited = options_.audited,
@@ -176,6 +180,7 @@ class ProxyServerImpl final : public ProxyServer {
             .questions = &questions_,
             .shard_connections = frames_.get(),
             .is_in_node = options_.listener != nullptr,
+            .region = options_.region,
             .default_deadline = options_.default_deadline,
             .interrupt = [this] { Interrupt(); }};
   }
@@ -225,6 +230,7 @@ class ProxyServerImpl final : public ProxyServer {
     workers_.Stop();
     admin_.Stop();
     slow_.Stop();
+    backup_jobs_.Stop();
   }
 
  private:
@@ -257,6 +263,7 @@ class ProxyServerImpl final : public ProxyServer {
                                 options_.listener == nullptr ? nullptr : &options_.listener->roles()};
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
     services_.push_back(MakeBackupService(forwarding, host_.table()));
+    services_.push_back(MakeBackupJobsService(forwarding, host_.table(), &backup_jobs_));
     services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
     services_.push_back(MakeDiagnosticsService(forwarding));
     if (options_.listener != nullptr) services_.push_back(health::MakeProcessReportService());
@@ -273,10 +280,12 @@ class ProxyServerImpl final : public ProxyServer {
   Protection ProtectionOf(const v1::StatusResponse& status) {
     const auto is_remote = [](const auto& process) { return !rpc::IsLoopback(process.endpoint()); };
     const auto has_remote = [&](const v1::Shard& shard) { return std::ranges::any_of(shard.replicas(), is_remote); };
-    const bool required = !options_.tls.ca.empty() && options_.tls.clients == rpc::ClientCertificates::kRequired;
+    const bool required = options_.tls.is_required() && !options_.tls.ca.empty() &&
+                          options_.tls.clients == rpc::ClientCertificates::kRequired;
     return {.beyond_loopback = !rpc::IsLoopback(options_.listen) || std::ranges::any_of(status.metadata(), is_remote) ||
                                std::ranges::any_of(status.shards(), has_remote),
             .tls = !options_.tls.empty(),
+            .also_unencrypted = options_.tls.accepts_both(),
             .needs_certificate = required || options_.needs_certificate_or_login,
             .names_kind = rpc::HolderOf(options_.tls) != frames::Holder::kUnnamed,
             .users = guard_.users().IsClosed(),
@@ -314,6 +323,7 @@ class ProxyServerImpl final : public ProxyServer {
   Scheduler workers_;
   Executor admin_;
   Executor slow_;  // for calls that read whole chunks
+  Executor backup_jobs_{"backup-jobs", kMostBackupJobs};
   KnownEndpoints metadata_endpoints_;
   rpc::ChannelPool metadata_pool_;
   rpc::LeaderClient metadata_;

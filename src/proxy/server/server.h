@@ -29,6 +29,7 @@ struct ProxyServerOptions {
   std::vector<std::string> metadata;       // endpoints of terrane-meta; at least one. The proxy learns of others
   std::filesystem::path directory;         // where it remembers those; empty: nowhere
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
+  std::string region;                      // empty: unknown
   rpc::TlsFiles tls;
   bool insecure = false;  // allows listening on other than loopback addresses without TLS
   // For requests without a deadline.

@@ -22,27 +22,6 @@ namespace {
 // A page also ends when so many bytes of the oplog were read.
 constexpr size_t kMostScannedForChanges = size_t{16} << 20;
 
-absl::Status CheckOplogReaches(const storage::ReadView& view, uint64_t time) {
-  const Position first = view.FirstOplogPosition();
-  if (first.value() <= 1) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(const auto cursor, view.Oplog(first));
-  TERRANE_RETURN_IF_ERROR(cursor->status());
-  if (!cursor->Valid()) return absl::OutOfRangeError("its oplog is empty");
-  TERRANE_ASSIGN_OR_RETURN(const uint64_t oldest, TimeOfEntry(*cursor));
-  if (oldest <= time) return absl::OkStatus();
-  return MakeStatus(absl::StatusCode::kOutOfRange, "its oldest change is from ", UtcText(WallOfHybrid(oldest)),
-                    " (see the settings keep-changes and keep-changes-bytes)");
-}
-
-EntryTimes TimesOf(const v1::OplogEntry& entry) {
-  return {entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time(), entry.later_times()};
-}
-
-absl::Status ParseOplogEntry(std::string_view bytes, Position position, v1::OplogEntry* entry) {
-  if (entry->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) return absl::OkStatus();
-  return DataLoss("oplog entry ", position.value(), " cannot be read");
-}
-
 // With `each_write`, the sources of one time are in this order: transactions that tell their writes, the deletes of those
 // that do not, and the rest. The first kind has the same name on all its shards.
 std::string SourceOfTransaction(uint64_t name) {
@@ -198,13 +177,7 @@ class WaitingEntries {
 
 absl::Status ReadChangePage(const storage::ReadView& view, const v1::ShardChangesRequest& request,
                             std::string_view shard, const LookUpDocument& look_up, v1::ShardChangesResponse* page) {
-  TERRANE_ASSIGN_OR_RETURN(const Position next, PositionOfTime(view, request.from()));
-  // The entry before it may have later times.
-  const Position start =
-      std::max(Position(std::max<uint64_t>(next.value(), 1) - 1), std::min(next, view.FirstOplogPosition()));
-  TERRANE_ASSIGN_OR_RETURN(const auto cursor, view.Oplog(start));
-  // After the search, because the oplog may be trimmed at any moment.
-  TERRANE_RETURN_IF_ERROR(CheckOplogReaches(view, request.from()));
+  TERRANE_ASSIGN_OR_RETURN(const auto cursor, OplogFromTime(view, request.from()));
   ChangePage changes(&request, shard, &look_up);
   WaitingEntries waiting(&view, &changes);
   const auto is_asked = [&request](EntryTimes times) {

@@ -141,6 +141,7 @@ v1::ShardReplica* Attendance::AddMember(const replication::MemberStatus& member,
   replica->set_replica_id(member.replica.value());
   replica->set_endpoint(member.replica == options_.replica ? options_.endpoint : member.address);
   replica->set_learner(!member.voter);
+  replica->set_non_voter(member.non_voter);
   replica->set_group(member.group);
   return replica;
 }

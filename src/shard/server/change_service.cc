@@ -108,6 +108,7 @@ class ShardChangeService final : public v1::ShardChanges::CallbackService {
   absl::Status ReadClosed(const v1::ShardChangesRequest& request, v1::ShardChangesResponse* response) const {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t now, core_.proposer->ReadTime(0));
     response->set_now(now);
+    response->set_position(core_.store->AppliedPosition().value());
     if (request.from() == 0) return absl::OkStatus();
     return ReadChangePage(*core_.store->View(), request, core_.shard, std::bind_front(&PresentVersion, &core_),
                           response);

@@ -59,6 +59,7 @@ absl::StatusOr<v1::ChangeShardReplicaResponse> ChangeReplica(const Core& core,
     replica->set_replica_id(member.replica.value());
     replica->set_endpoint(member.address);
     replica->set_learner(!member.voter);
+    replica->set_non_voter(member.non_voter);
   }
   return response;
 }

@@ -36,6 +36,7 @@
 #include "replication/transport_switch.h"
 #include "rpc/channel.h"
 #include "rpc/clock_link.h"
+#include "rpc/distances.h"
 #include "rpc/machine_condition.h"
 #include "rpc/server.h"
 #include "shard/jobs/background_checks.h"
@@ -52,6 +53,7 @@
 #include "shard/periodic.h"
 #include "shard/server/admin_service.h"
 #include "shard/server/attendance.h"
+#include "shard/server/backup_jobs_service.h"
 #include "shard/server/backup_service.h"
 #include "shard/server/change_service.h"
 #include "shard/server/document_service.h"
@@ -150,6 +152,7 @@ class ShardServerImpl final : public ShardServer {
            steps_.Stop();
            slow_.Stop();
            changes_.Stop();
+           backup_jobs_.Stop();
            if (refuse_.joinable()) refuse_.join();
          }},
         {[this] { return OpenHost(); },
@@ -354,6 +357,8 @@ class ShardServerImpl final : public ShardServer {
     options.build_has_ended = [this](CopyId copy, Position build) {
       return NeedsNoMoreFiles(*host_->store().View(), copy, build).value_or(false);
     };
+    options.applied_term = [this] { return host_->applier().applied_term(); };
+    options.distance_of = rpc::KnownDistance;
     files_ = std::make_unique<SegmentFiles>(std::move(options));
     return absl::OkStatus();
   }
@@ -421,6 +426,7 @@ class ShardServerImpl final : public ShardServer {
     log.transport = transport_.get();
     log.describe = [this](v1::ReplicaCondition* condition) {
       rpc::DescribeMachine(hybrid_, condition);
+      condition->set_region(options_.region);
       condition->set_store_wait_ms(disk_watch_->Wait().count());
       if (checks_) *condition->mutable_file_check() = checks_->Describe();
     };
@@ -495,6 +501,8 @@ class ShardServerImpl final : public ShardServer {
         },
         [this](const absl::Status& why) { return StartAgainFromPeers(why); }));
     services_.push_back(MakeBackupService(&host_->core(), &slow_));
+    services_.push_back(MakeShardBackupJobsService(
+        &host_->core(), std::bind_front(&SegmentFiles::HoldOnMajority, files_.get(), MoveRef()), &backup_jobs_));
     services_.push_back(MakeChangeService(&host_->core(), &changes_));
     services_.push_back(MakeTransactionService(&host_->core()));
     services_.push_back(MakeFileService(files_.get()));
@@ -648,6 +656,7 @@ class ShardServerImpl final : public ShardServer {
   Executor steps_{"shard-step", ThreadsForBackground()};  // short calls, and steps of moves that wait for a log entry
   Executor slow_{"shard-slow", ThreadsForBackground()};   // splits and audits of whole chunks, and changes of replicas
   Executor changes_{"changes", ThreadsForBackground()};
+  Executor backup_jobs_{"backup-job", kMostJobsOfAReplica};
   rpc::ChannelPool pool_;
   rpc::ChannelPool peer_pool_;  // for the other replicas of this shard
   std::unique_ptr<MetadataLink> metadata_;

@@ -59,6 +59,7 @@ struct ShardServerOptions {
   int64_t keep_changes_bytes = 1 << 30;
   int64_t storage_format = 1;  // of a new directory
   std::string failure_domain;  // such as a rack; empty: unknown
+  std::string region;
   // For tests and benchmarks: makes the disk of log and store fail by rules. Null: no faults.
   std::shared_ptr<DiskFaults> disk_faults;
   // For tests: the clock for leases and elections. Must outlive the server.

@@ -99,6 +99,7 @@ void StatisticsCollector::AddReplicas(v1::ShardStatistics* statistics) const {
     replica->set_replica_id(member.replica.value());
     replica->set_endpoint(member.address);
     replica->set_learner(!member.voter);
+    replica->set_non_voter(member.non_voter);
     replica->set_leader(member.leads);
     replica->set_applied(member.applied.value());
     replica->set_match(member.match.value());

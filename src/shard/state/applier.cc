@@ -84,6 +84,7 @@ absl::Status Applier::Apply(std::span<const CommittedEntry> batch, std::span<App
     done += count;
   }
   TERRANE_RETURN_IF_ERROR(Commit(batch.back().position));
+  applied_term_ = batch.back().term.value();
   recent_changes_.Publish(entry_time_);
   ScheduleDrops();
   history_.Expire(entry_time_);
@@ -137,7 +138,8 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
   entry_time_ = std::max(entry_time_, times.last());
   hybrid_->ObserveOwn(entry_time_);
   if (ingests) {
-    TERRANE_RETURN_IF_ERROR(ApplyIngest(position, entry, result));
+    TERRANE_RETURN_IF_ERROR(entry.ingest_segment().has_restored_after() ? ApplyRestoredSegment(position, entry, result)
+                                                                        : ApplyIngest(position, entry, result));
     return Commit(position);
   }
   if (!entry.has_reserve_time()) written_until_.store(entry_time_, std::memory_order_release);

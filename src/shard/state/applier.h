@@ -90,6 +90,8 @@ class Applier : public replication::StateMachine {
   Locks& locks() { return locks_; }
   // No applied entry has written anything at a later time.
   uint64_t written_until() const { return written_until_.load(); }
+  // Of the last entry that was applied since the start; 0: there is none.
+  Term applied_term() const { return Term(applied_term_.load()); }
   RecentChanges& recent_changes() { return recent_changes_; }
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
@@ -139,6 +141,8 @@ class Applier : public replication::StateMachine {
   absl::Status AddFiles(Position position, const terrane::v1::IngestSegment& segment);
   absl::Status ApplyKeepView(Position position, const terrane::v1::KeepView& entry, replication::ApplyResult* result);
   absl::Status ApplyIngest(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  absl::Status ApplyRestoredSegment(Position position, const terrane::v1::ShardEntry& entry,
+                                    replication::ApplyResult* result);
   void ApplyFence(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
@@ -231,6 +235,7 @@ class Applier : public replication::StateMachine {
   Locks locks_;
   RecentChanges recent_changes_;
   std::atomic<uint64_t> written_until_{0};
+  std::atomic<uint64_t> applied_term_{0};
   PendingSegments pending_segments_{store_};
   KeptViews kept_views_;
 

@@ -37,7 +37,9 @@ absl::Status Applier::PlaceInCapped(Position position, v1::WriteEntry* write) {
       // If it has fallen out since the leader has read it, the update counts as the earlier one.
       TERRANE_ASSIGN_OR_RETURN(const auto old,
                                batch_->GetDocument(CopyId(write->copy_id()), change.shard_key(), change.id()));
-      if (!old) change.clear_document();
+      // A restore adds documents with the keys that they have had.
+      if (!old && !change.added()) change.clear_document();
+      if (old) change.clear_added();
       continue;
     }
     // The time comes first, because it also grows from one owner to the next.

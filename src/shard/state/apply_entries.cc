@@ -274,6 +274,31 @@ absl::Status Applier::ApplyIngest(Position position, const v1::ShardEntry& entry
   return absl::OkStatus();
 }
 
+absl::Status Applier::ApplyRestoredSegment(Position position, const v1::ShardEntry& entry, ApplyResult* result) {
+  const v1::IngestSegment& ingest = entry.ingest_segment();
+  const CopyId copy(ingest.copy_id());
+  EntryResult outcome = ownership_.CheckRestoredSegment(ingest);
+  if (const IndexesOfCopy* const schema = indexes_.Find(copy); schema != nullptr && !schema->indexes.empty())
+    outcome = {.outcome = Outcome::kConflict, .position = {}, .digest = {}, .why = "the collection has got an index"};
+  if (outcome.outcome == Outcome::kApplied) {
+    // Not in the background, because requests may read and write this chunk at once.
+    TERRANE_RETURN_IF_ERROR(IngestFiles(position, copy, FilesOf(ingest)));
+    std::vector<std::string> names;
+    for (const v1::SegmentFile& file : ingest.files()) names.push_back(file.name());
+    batch_->MarkIngested(names);
+    OwnedChunk* const chunk = ownership_.At(copy, ingest.range().min());
+    ownership_.Replace(chunk, ingest.range().min(), {}, storage::FromProto(ingest.digest()));
+    v1::OplogEntry oplog;
+    oplog.set_hybrid_time(entry.hybrid_time());
+    oplog.set_collection_id(chunk->collection.value());
+    oplog.set_copy_id(ingest.copy_id());
+    *oplog.mutable_ingest() = ingest;
+    WriteOplog(position, oplog);
+  }
+  Answer(std::move(outcome), result);
+  return absl::OkStatus();
+}
+
 void Applier::ApplyReserveTime(Position position, const v1::ShardEntry& entry) {
   const v1::ReserveTime& reserve = entry.reserve_time();
   hybrid_time_ = std::max(hybrid_time_, reserve.until());

@@ -8,6 +8,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "common/byte_patch.h"
+#include "common/feature_level.h"
 #include "common/status.h"
 #include "document/shard_key.h"
 #include "shard/state/change_notes.h"
@@ -88,6 +89,8 @@ absl::Status ComputeForDocument(const EffectSource& source, const EarlierChanges
   }
   const Value now = change.deleted() ? Value() : change.document();
   if (old) effect->difference.SubtractDocument(place.first, place.second, *old);
+  if (old && effect->note != nullptr && source.feature_level >= kVersion02Level)
+    storage::ToProto(storage::Digest() - effect->difference.documents, effect->note->mutable_replaced());
   if (now) effect->difference.AddDocument(place.first, place.second, *now);
   const IndexesOfCopy* const schema = source.indexes->Find(effect->copy);
   if (schema != nullptr && !schema->indexes.empty()) effect->edits = schema->EditsFor(place, {old, now});

@@ -49,7 +49,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kFenceReads:
     case Entry::kEndAttempt:
     case Entry::kReleaseCopy:
-    case Entry::kIngestSegment:
     case Entry::kBeginRangeRepair:
     case Entry::kComplete:
     case Entry::kOwnCopy:
@@ -106,6 +105,8 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return entry.expire_retries().buckets().empty() ? kFirstFeatureLevel : kVersion02Level;
     case Entry::kImportBatch:
       return HasPatches(entry.import_batch()) ? kVersion02Level : kFirstFeatureLevel;
+    case Entry::kIngestSegment:
+      return entry.ingest_segment().has_restored_after() ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kKeepView:
       return kWayBackLevel;
     case Entry::kReshard:

@@ -1,9 +1,14 @@
 // terrane backup create|list|verify|prune, terrane restore.
 #include <algorithm>
+#include <cerrno>
+#include <cstring>
 #include <filesystem>
+#include <fstream>
 #include <thread>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
+#include "archive/s3_keys.h"
 #include "backup/backup_maker.h"
 #include "backup/backup_prune.h"
 #include "backup/restorer.h"
@@ -27,6 +32,9 @@ constexpr std::chrono::milliseconds kBetweenLooksForInterrupt(50);
 struct BackupOptions {
   std::string place;
   std::string s3_endpoint;
+  std::optional<std::string> key_file;
+  std::optional<std::string> key_command;
+  JobWishes jobs;
   Wait follow;
   BackupWishes wishes;
   bool dry_run = false;
@@ -44,9 +52,44 @@ bool SleepBetweenBackups(std::chrono::milliseconds length) {
   return !BackupIsInterrupted();
 }
 
+absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
+  constexpr size_t kShortestSecret = 16, kLongestSecret = 4096;
+  if (options.key_file && options.key_command) return InvalidArgument("give --key-file or --key-command, not both");
+  const std::string option = options.key_file ? "--key-file" : "--key-command";
+  std::string secret(kLongestSecret + 1, '\0');
+  if (options.key_file) {
+    std::ifstream file(*options.key_file, std::ios::binary);
+    file.read(secret.data(), std::ssize(secret));
+    if (!file.is_open() || file.bad())
+      return InvalidArgument("--key-file: cannot read ", *options.key_file, ": ", std::strerror(errno));
+    secret.resize(static_cast<size_t>(file.gcount()));
+  } else {
+    absl::StatusOr<std::string> output = archive::OutputOfKeyCommand(options.key_command.value_or(""), option);
+    if (!output.ok()) return FailedPrecondition(MessageOf(output.status()));
+    secret = *std::move(output);
+  }
+  if (secret.size() > kLongestSecret) return InvalidArgument(option, ": a key has at most ", kLongestSecret, " bytes");
+  // Editors and shells add these.
+  if (secret.starts_with("\xef\xbb\xbf")) secret.erase(0, 3);
+  absl::StripTrailingAsciiWhitespace(&secret);
+  if (secret.size() >= kShortestSecret) return secret;
+  return InvalidArgument(option, ": the key has ", secret.size(), " bytes, and needs at least ", kShortestSecret,
+                         ". To make one: openssl rand -base64 32");
+}
+
 absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const BackupOptions& options) {
-  return OpenBackupStore(options.place, options.s3_endpoint, cli.deadline.value_or(std::chrono::minutes(1)),
-                         BackupIsInterrupted);
+  TERRANE_ASSIGN_OR_RETURN(
+      std::unique_ptr<BackupStore> store,
+      archive::OpenBackupStore(options.place, options.s3_endpoint, cli.deadline.value_or(std::chrono::minutes(1)),
+                               BackupIsInterrupted));
+  if (!options.key_file && !options.key_command) return store;
+  TERRANE_ASSIGN_OR_RETURN(const std::string secret, SecretOfBackup(options));
+  TERRANE_RETURN_IF_ERROR(UseSecret(*store, secret));
+  return store;
+}
+
+std::string RelayedText(int64_t bytes) {
+  return bytes == 0 ? "" : StrCat("\n  detour  ", FormatBytes(bytes), " have passed through this command");
 }
 
 std::string CoveredMoments(const v1::ArchivedBase& base) {
@@ -90,22 +133,28 @@ class LongCommand {
         .Add("collections", catalog.collections_size());
     object.Add("chunks", catalog.chunks_size()).Add("users", catalog.users_size()).Add("documents", total.count());
     object.Add("bytes", total.bytes()).Add("digest", SumText(total));
+    if (content.IsWrittenByShards()) object.Add("relayed_bytes", content.relayed_bytes);
+    if (!content.proofs.empty())
+      object.Add("moment_documents", content.Proof().count()).Add("moment_digest", SumText(content.Proof()));
     Print(object, content.base, content.changes,
           StrCat(done, " ", Plural(total.count(), "document"), " (", FormatBytes(total.bytes()), ")",
                  content.changes == 0 ? "" : " and " + Plural(content.changes, "change"), " of ",
                  Plural(catalog.collections_size(), "collection")),
-          StrCat("\n  as of   ", MomentText(content.moment_ms), "\n  digest  ", SumText(total), more));
+          StrCat("\n  as of   ", MomentText(content.moment_ms), "\n  digest  ", SumText(total), more,
+                 RelayedText(content.relayed_bytes)));
   }
 
   void Report(const MadeBackup& made, const std::string& place) {
     if (!made.copy) {
-      return Print(JsonObject().Add("created_ms", made.base->until_ms()), made.base, made.changes,
-                   "added " + Plural(made.changes, "change"), "; the archive covers " + CoveredMoments(*made.base));
+      return Print(JsonObject().Add("created_ms", made.base->until_ms()).Add("relayed_bytes", made.relayed_bytes),
+                   made.base, made.changes, "added " + Plural(made.changes, "change"),
+                   "; the archive covers " + CoveredMoments(*made.base));
     }
     RestorePlan content{.moment_ms = made.base ? made.base->until_ms() : made.copy->created_ms(),
                         .copy = *made.copy,
                         .base = made.base,
-                        .changes = made.changes};
+                        .changes = made.changes,
+                        .relayed_bytes = made.relayed_bytes};
     *content.catalog.mutable_catalog() = made.copy->catalog();
     Report("backed up", content, StrCat("\n  restore terrane restore ", place, ", into an empty cluster"));
   }
@@ -140,6 +189,7 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   LongCommand command(&cli);
   BackupWishes wishes = options.wishes;
+  wishes.jobs = options.jobs;
   std::error_code ignored;
   wishes.place =
       options.place.starts_with("s3://") ? options.place : std::filesystem::absolute(options.place, ignored).native();
@@ -172,7 +222,8 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
 
 absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
-  TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive, ReadArchive(*store));
+  TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive,
+                           store->seal().encrypts() ? ReadArchive(*store) : PeekAtArchive(*store));
   if (archive.format() == kSingleCopyFormat) {
     TERRANE_ASSIGN_OR_RETURN(const v1::BackupManifest copy, ReadManifest(*store, ""));
     archive.set_cluster(copy.catalog().cluster());
@@ -184,29 +235,38 @@ absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
     base.set_bytes(TotalOf(copy).bytes());
   }
   std::vector<std::string> objects;
-  std::vector<std::vector<std::string>> rows = {{"base", "from", "until", "documents", "size", "changes", "size"}};
+  std::vector<std::vector<std::string>> rows = {
+      {"base", "from", "until", "documents", "size", "changes", "size", "stored"}};
   for (const v1::ArchivedBase& base : archive.bases()) {
     const bool finished = base.from_ms() != 0;
     JsonObject object;
     object.Add("number", int64_t{base.number()}).Add("finished", finished).Add("from_ms", base.from_ms());
     object.Add("until_ms", finished ? base.until_ms() : 0).Add("documents", base.documents());
     object.Add("bytes", base.bytes()).Add("changes", base.changes()).Add("change_bytes", base.change_bytes());
-    objects.push_back(object.Finish());
+    const int64_t stored = IsWrittenByShards(base) ? base.stored_bytes() : base.bytes() + base.change_bytes();
+    objects.push_back(object.Add("stored_bytes", stored).Finish());
     rows.push_back({StrCat(base.number()), "unfinished"});
     if (!finished) continue;
-    rows.back() = {StrCat(base.number()),           MomentText(base.from_ms()), MomentText(base.until_ms()),
-                   Count(base.documents()),         FormatBytes(base.bytes()),  Count(base.changes()),
-                   FormatBytes(base.change_bytes())};
+    rows.back() = {StrCat(base.number()),
+                   MomentText(base.from_ms()),
+                   MomentText(base.until_ms()),
+                   Count(base.documents()),
+                   FormatBytes(base.bytes()),
+                   Count(base.changes()),
+                   FormatBytes(base.change_bytes()),
+                   FormatBytes(stored)};
   }
   if (cli.json) {
     JsonObject object;
     object.Add("cluster", archive.cluster()).Add("format", int64_t{archive.format()});
+    object.Add("encrypted", !archive.wrapped_key().empty());
     cli.Line(object.AddRaw("bases", JsonArray(objects)).Finish());
     return kExitOk;
   }
-  cli.Line(StrCat("backup of the cluster ", archive.cluster(), ", format ", archive.format()));
+  cli.Line(StrCat("backup of the cluster ", archive.cluster(), ", format ", archive.format(),
+                  archive.wrapped_key().empty() ? "" : ", encrypted"));
   const Column number{.right = true};
-  for (const std::string& line : Table({number, {}, {}, number, number, number, number}, rows)) cli.Line(line);
+  for (const std::string& line : Table({number, {}, {}, number, number, number, number, number}, rows)) cli.Line(line);
   return kExitOk;
 }
 
@@ -235,12 +295,22 @@ absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
   return kExitOk;
 }
 
+// It follows the digest of the base.
+std::string ProofText(const RestorePlan& plan) {
+  if (!plan.is_proven) return "; not all collections are equal to the backup";
+  if (plan.changes == 0) return "; equal in all collections";
+  if (!plan.IsWrittenByShards()) return "; equal in all collections before the changes";
+  return StrCat(" before the changes\n  proof   ", SumText(plan.Proof()), " for the ",
+                Plural(plan.Proof().count(), "document"), " of that moment; equal in all collections");
+}
+
 absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   LongCommand command(&cli);
   RestoreSettings settings = options.restore;
   settings.call = command.Call();
+  settings.jobs = options.jobs;
   const absl::StatusOr<RestorePlan> plan = Restore(*client, *store, settings, command.tell());
   command.Erase();
   if (absl::IsCancelled(plan.status()))
@@ -251,7 +321,7 @@ absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
   for (const std::string& warning : plan->warnings) command.Warn(warning);
   const int users = settings.without_users ? 0 : plan->catalog.catalog().users_size();
   command.Report("restored", *plan,
-                 StrCat("; equal in all collections", plan->changes == 0 ? "" : " before the changes",
+                 StrCat(ProofText(*plan),
                         settings.part.only.empty() ? "" : "\n  name    " + settings.part.NewNameOf(settings.part.only),
                         users == 0 ? "" : StrCat("\n  users   ", users, ", so clients must log in")));
   return kExitOk;
@@ -265,6 +335,24 @@ void AddBackupCommands(Command& root, Cli& cli) {
     command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
     command.Add("--s3-endpoint", &options->s3_endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
         .Type("URL");
+    const auto set = [](std::optional<std::string>* target) {
+      return [target](const std::string& text) {
+        *target = text;
+        return absl::OkStatus();
+      };
+    };
+    command.Add("--key-file", "FILE", "The backup is encrypted with the key in this file", set(&options->key_file));
+    command.Add("--key-command", "COMMAND", "The same with a shell command that prints the key",
+                set(&options->key_command));
+  };
+  const auto add_job_options = [&options](Command& command) {
+    command.Add("--max-rate", "SIZE", "Each shard stores or fetches at most so much in a second, such as 100MB",
+                [rate = &options->jobs.bytes_per_second](const std::string& text) -> absl::Status {
+                  TERRANE_ASSIGN_OR_RETURN(*rate, ParseBytes(text));
+                  return absl::OkStatus();
+                });
+    command.Add("--through-command", &options->jobs.through_command,
+                "All files pass through this command; the shards learn neither the place nor the keys of S3");
   };
   const auto add = [&](Command& parent, const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const BackupOptions&)) -> Command& {
@@ -277,6 +365,7 @@ void AddBackupCommands(Command& root, Cli& cli) {
   group.ListedAs(kCopiesListing).Hint("To bring back all of it, or one collection: terrane restore FOLDER");
   Command& create =
       add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
+  add_job_options(create);
   create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
   create.Add("--new-base", &options->wishes.new_base, "Copy all documents again, so that older bases can be pruned");
   create.Add("--keep", &options->wishes.keep, "Keep the moments of this time, such as 168h: renew the base, and prune");
@@ -309,6 +398,8 @@ void AddBackupCommands(Command& root, Cli& cli) {
   restore.Add("--hold-expiry", &options->restore.hold_expiry, "TTL indexes delete nothing until you let them");
   restore.Add("--resume", &options->restore.resume, "Continue a restore that was interrupted");
   restore.Add("--without-users", &options->restore.without_users, "Leave out the users of the backup");
+  restore.Add("--without-proof", &options->restore.without_proof, "Only warn if a collection differs from the backup");
+  add_job_options(restore);
 }
 
 }  // namespace terrane::tools

@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_join.h"
 #include "common/process.h"
+#include "common/region_names.h"
 #include "common/units.h"
 #include "document/extended_json.h"
 #include "formats/document_reader.h"
@@ -19,6 +20,7 @@ struct FindArguments {
   int64_t limit = 0, skip = 0;
   bool ordered = false, relaxed = false, canonical = false, allow_disk_use = false;
   std::string read;
+  std::string regions;
   std::chrono::milliseconds staleness{0};
 };
 
@@ -31,14 +33,20 @@ absl::StatusOr<v1::ReadOptions> ReadOf(const FindArguments& arguments) {
   v1::ReadOptions read;
   if (arguments.read == "local") {
     read.set_mode(v1::LOCAL);
-  } else if (arguments.read == "follower") {
+  } else if (arguments.read == "follower" || arguments.read == "nearest") {
     read.set_mode(v1::FOLLOWER);
+    read.set_nearest(arguments.read == "nearest");
   } else if (!arguments.read.empty() && arguments.read != "linearizable") {
-    return InvalidArgument("--read: \"", arguments.read, "\" is none of linearizable, local, follower");
+    return InvalidArgument("--read: \"", arguments.read, "\" is none of linearizable, local, follower, nearest");
   }
   if (arguments.staleness.count() > 0 && read.mode() != v1::FOLLOWER) {
-    return InvalidArgument("--max-staleness is for --read follower only");
+    return InvalidArgument("--max-staleness is for --read follower only, or nearest");
   }
+  if (!arguments.regions.empty() && read.mode() != v1::FOLLOWER)
+    return InvalidArgument("--region is for --read follower or nearest");
+  const absl::StatusOr<std::vector<std::string>> regions = ParseRegions(arguments.regions);
+  TERRANE_RETURN_IF_ERROR(Annotate(regions.status(), "--region"));
+  read.mutable_regions()->Add(regions->begin(), regions->end());
   read.set_max_staleness_ms(arguments.staleness.count());
   return read;
 }
@@ -234,7 +242,10 @@ void AddDocumentCommands(Command& root, Cli& cli) {
   const auto add_reading = [&](Command& reading) {
     reading.Add("--read", &find->read,
                 "linearizable: the latest data (default). local: the leader answers without checking that it still "
-                "leads. follower: any replica answers");
+                "leads. follower: the nearest follower answers. nearest: the nearest replica does");
+    reading
+        .Add("--region", &find->regions, "With --read follower or nearest: only a replica there; eu,us tries eu first")
+        .Type("NAMES");
     reading.Add("--max-staleness", &find->staleness, "With --read follower: how old the data may be (default 10s)");
     reading.Add("--relaxed", &find->relaxed, "JSON that is easy to read (default)");
     reading.Add("--canonical", &find->canonical, "JSON that keeps the type of every value");

@@ -10,6 +10,7 @@
 #include "common/progress.h"
 #include "terrane/v1/nodes.pb.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cli_maintain.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
@@ -21,11 +22,9 @@ constexpr std::chrono::milliseconds kBetweenLooksAtThePlan(300);
 
 struct NodeCommandOptions {
   std::vector<std::string> nodes;
-  std::string node;
   bool cancel = false;
   bool dry_run = false;
   Wait wait;
-  std::optional<std::chrono::milliseconds> hold;
   int limit = 50;
 };
 
@@ -44,13 +43,19 @@ absl::StatusOr<int> ListServeNodes(Cli& cli, const NodeCommandOptions&) {
                       : "this cluster has no nodes of terrane serve. See terrane shard list and terrane metadata list");
     return kExitOk;
   }
-  std::vector<std::vector<std::string>> rows = {{"node", "address", "domain", "roles", "state"}};
+  std::vector<std::vector<std::string>> rows = {{"node", "address", "region", "domain", "roles", "state"}};
   for (const v1::NodeInfo& node : list.nodes()) {
     const std::string remarks = RemarksOn(node);
-    rows.push_back({StrCat(node.number()), node.address(), node.failure_domain().empty() ? "-" : node.failure_domain(),
-                    RolesOf(node), remarks.empty() ? "answers" : remarks});
+    rows.push_back({StrCat(node.number()), node.address(), node.region().empty() ? "-" : node.region(),
+                    node.failure_domain().empty() ? "-" : node.failure_domain(), RolesOf(node),
+                    remarks.empty() ? "answers" : remarks});
   }
-  for (const std::string& line : Table({{.right = true}, {}, {}, {}, {}}, rows)) cli.Line(line);
+  std::vector<Column> columns = {{.right = true}, {}, {}, {}, {}, {}};
+  if (std::ranges::all_of(list.nodes(), [](const v1::NodeInfo& node) { return node.region().empty(); })) {
+    columns.pop_back();
+    for (std::vector<std::string>& row : rows) row.erase(row.begin() + 2);
+  }
+  for (const std::string& line : Table(columns, rows)) cli.Line(line);
   if (!list.automatic())
     cli.Line("the cluster does not repair itself. To change that: terrane settings set nodes.automatic on");
   return kExitOk;
@@ -169,56 +174,15 @@ absl::StatusOr<int> RetireNodes(Cli& cli, const NodeCommandOptions& options) {
   return kExitOk;
 }
 
-absl::StatusOr<int> MaintainNode(Cli& cli, const NodeCommandOptions& options) {
-  if (options.cancel && (options.wait.wanted || options.hold || options.dry_run))
-    return InvalidArgument("--end cannot be combined with --for, --wait or --dry-run");
-  if (options.hold && (options.hold->count() <= 0 || *options.hold > std::chrono::days(7)))
-    return InvalidArgument("--for must be longer than 0, and at most 7d");
-  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  v1::MaintainNodeRequest request;
-  request.set_node(options.node);
-  request.set_hold_ms(options.hold ? options.hold->count() : 0);
-  request.set_end(options.cancel);
-  request.set_dry_run(options.dry_run);
-  v1::MaintainNodeResponse answer;
-  const auto began = std::chrono::steady_clock::now();
-  const InterruptWatch watch;
-  for (ProgressLine progress(cli.err, cli.err_is_terminal, !cli.json);;
-       std::this_thread::sleep_for(kBetweenLooksAtThePlan)) {
-    TERRANE_RETURN_IF_ERROR(client->Administer(request, &answer, cli.Call()));
-    const bool is_late = options.wait.limit && std::chrono::steady_clock::now() - began >= *options.wait.limit;
-    if (answer.may_stop() || !options.wait.wanted || is_late) {
-      progress.Erase();
-      break;
-    }
-    if (Interrupted() != 0) return absl::CancelledError("interrupted");
-    progress.Update(answer.reason());
-  }
-  const std::string node = StrCat("node ", answer.node().number());
-  if (cli.json) {
-    cli.Line(ToJson(answer));
-  } else if (options.cancel) {
-    cli.Line(node + " is no longer under maintenance");
-  } else if (!answer.may_stop()) {
-    cli.Line(StrCat(node, " must not stop now: ", answer.reason()));
-  } else {
-    cli.Line(StrCat(node, " may stop now",
-                    options.dry_run ? ""
-                                    : StrCat(". It is not replaced for ",
-                                             FormatMillis(static_cast<double>(answer.node().hold_left_ms())),
-                                             ", or until it has started again")));
-  }
-  return answer.may_stop() || options.cancel ? kExitOk : kExitFailure;
-}
-
 }  // namespace
 
 std::string RolesOf(const v1::NodeInfo& node) {
   std::vector<std::string> roles;
   for (const v1::NodeInfo::Role& role : node.roles())
-    roles.push_back(StrCat(role.shard().empty() ? "metadata" : role.shard(), role.leader()    ? " (leader)"
-                                                                             : role.learner() ? " (learner)"
-                                                                                              : ""));
+    roles.push_back(StrCat(role.shard().empty() ? "metadata" : role.shard(), role.leader()      ? " (leader)"
+                                                                             : role.non_voter() ? " (non-voter)"
+                                                                             : role.learner()   ? " (learner)"
+                                                                                                : ""));
   if (std::ranges::all_of(node.roles(), [](const v1::NodeInfo::Role& role) { return role.shard().empty(); }))
     roles.emplace_back(node.answers() ? "spare" : "no shard");
   return absl::StrJoin(roles, ", ");
@@ -247,15 +211,7 @@ void AddNodeCommands(Command& root, Cli& cli) {
   retire.Add("--cancel", &options->cancel, "Keep them after all");
   retire.Add("--dry-run", &options->dry_run, "Only show the first steps");
   retire.Add("--wait", &options->wait, "Wait until they have left the cluster, or for this long");
-  Command& maintain =
-      AddCommand(group, cli, "maintain", "Say whether a node may stop now, and hold repairs; exit code 1 if not",
-                 options, MaintainNode);
-  maintain.Example("terrane node maintain 2 --for 1h --wait");
-  maintain.Add("node", &options->node, "Its number or address").Required();
-  maintain.Add("--for", &options->hold, "Do not replace it for this long, unless it starts again (default 30m)");
-  maintain.Add("--end", &options->cancel, "End the maintenance");
-  maintain.Add("--dry-run", &options->dry_run, "Only say whether it may stop");
-  maintain.Add("--wait", &options->wait, "Wait until it may stop, or for this long");
+  AddMaintainCommand(group, cli, Maintained::kNode);
   AddCommand(group, cli, "plan", "Show what the cluster would do with its nodes now, and why", options, ShowNodePlan)
       .Alias("dry-run")
       .Example("terrane node plan");

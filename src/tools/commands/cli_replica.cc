@@ -141,7 +141,7 @@ void PrintReplicas(const Cli& cli, const v1::Shard& shard) {
   const auto silence = SilenceOf(shard);
   std::vector<std::vector<std::string>> rows = {{"replica", "endpoint", "role", "applied", "last heard"}};
   for (const v1::ShardReplica& replica : shard.replicas()) {
-    std::string role = replica.learner() ? "learner" : "voter";
+    std::string role = replica.non_voter() ? "non-voter" : replica.learner() ? "learner" : "voter";
     std::string applied = "-";
     std::string heard = "-";
     for (const v1::ReplicaStatus& status : shard.statistics().replicas()) {

@@ -43,15 +43,17 @@ std::string Replicas(const v1::ShardStatistics& statistics) {
   uint64_t leader_applied = 0;
   uint64_t behind = 0;
   int learners = 0;
+  int non_voters = 0;
   for (const v1::ReplicaStatus& replica : statistics.replicas()) {
     if (replica.leader()) leader_applied = replica.applied();
-    learners += replica.learner() ? 1 : 0;
+    if (replica.learner()) ++(replica.non_voter() ? non_voters : learners);
   }
   for (const v1::ReplicaStatus& replica : statistics.replicas()) {
     behind = std::max(behind, leader_applied - std::min(leader_applied, replica.applied()));
   }
   std::string text = Plural(statistics.replicas_size(), "replica");
   if (learners > 0) StrAppend(&text, ", ", Plural(learners, "learner"), " among them");
+  if (non_voters > 0) StrAppend(&text, ", ", Plural(non_voters, "non-voter"), " among them");
   if (behind >= kWorthTelling)
     StrAppend(&text, ", the slowest lags by ", Count(static_cast<int64_t>(behind)), " entries");
   return text;
@@ -148,7 +150,8 @@ void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
   const std::vector<v1::NodeInfo> nodes = NodesOf(status);
   for (const v1::NodeInfo& node : nodes) {
     const std::string remarks = RemarksOn(node);
-    cli.Line(StrCat("  node ", absl::StrFormat("%-6u", node.number()), node.address(), ", ", RolesOf(node),
+    cli.Line(StrCat("  node ", absl::StrFormat("%-6u", node.number()), node.address(),
+                    node.region().empty() ? "" : " in ", node.region(), ", ", RolesOf(node),
                     remarks.empty() ? "" : ", ", remarks));
   }
   if (status.copies() > 1) return;
@@ -157,6 +160,23 @@ void ShowNodes(Cli& cli, const v1::StatusResponse& status) {
   } else if (nodes.size() == 2) {
     cli.Line("             With a third node, the cluster survives the loss of any (terrane serve --join HOST:PORT)");
   }
+}
+
+// "; any one region (ap, eu, us)" or "; the region ap, but not eu or us"
+std::string SurvivedPlaces(const std::string& kind, const google::protobuf::RepeatedPtrField<std::string>& survived,
+                           const google::protobuf::RepeatedPtrField<std::string>& needed) {
+  if (survived.empty()) return needed.empty() ? "" : "; no " + kind;
+  if (needed.empty()) return StrCat("; any one ", kind, " (", absl::StrJoin(survived, ", "), ")");
+  return StrCat("; the ", kind, " ", absl::StrJoin(survived, " or "), ", but not ", absl::StrJoin(needed, " or "));
+}
+
+std::string SurvivalLine(const v1::StatusResponse& status) {
+  const v1::Survival& survives = status.survives();
+  const char* const unit = status.nodes().empty() ? "replica" : "node";
+  return StrCat("  survives   the loss of ",
+                survives.nodes() == 0 ? StrCat("no ", unit) : "any " + Plural(survives.nodes(), unit),
+                SurvivedPlaces("region", survives.regions(), survives.needed_regions()),
+                SurvivedPlaces("failure domain", survives.failure_domains(), survives.needed_failure_domains()));
 }
 
 std::string Moves(const google::protobuf::RepeatedPtrField<v1::Migration>& active) {
@@ -211,6 +231,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
     cli.Line(ShardLine(shard));
     if (const std::string cache = CacheLine(shard); !cache.empty()) cli.Line(cache);
   }
+  if (status.has_survives()) cli.Line(SurvivalLine(status));
   if (!status.balancer().empty()) cli.Line("  balancer   " + status.balancer());
   if (status.has_last_backup()) {
     cli.Line(StrCat("  backup     ", FormatMillis(static_cast<double>(status.last_backup().age_ms())), " old, in ",

@@ -1,0 +1,187 @@
+#include "backup/restore_by_shards.h"
+
+#include <algorithm>
+#include <map>
+#include <mutex>
+#include <set>
+#include <utility>
+
+#include "common/key_range.h"
+#include "common/units.h"
+
+namespace terrane::tools {
+namespace {
+
+using LoadTarget = v1::LoadChunksRequest::Target;
+
+KeyRange KeysOfTarget(const LoadTarget& target) {
+  const v1::KeyRange& range = target.chunk().range();
+  return {range.min(), range.unbounded() ? std::nullopt : std::optional(range.max())};
+}
+
+class ChunkLoader {
+ public:
+  ChunkLoader(client::Client* client, ShardJobs* jobs, const RestorePlan* plan, bool as_writes,
+              const client::CallOptions* call, const Tell* tell)
+      : client_(*client), jobs_(*jobs), plan_(*plan), as_writes_(as_writes), call_(*call), tell_(*tell) {
+    for (const v1::Collection& collection : plan_.catalog.catalog().collections()) {
+      if (!collection.options().has_view_on()) saved_ids_[collection.name()] = collection.id();
+    }
+    for (const v1::ShardFile& file : plan_.copy.shard_files()) {
+      documents_[file.collections(0)].push_back(&file);
+      all_bytes_ += file.bytes();
+    }
+    for (const v1::ShardFile& file : plan_.change_files) all_bytes_ += file.bytes();
+  }
+
+  // Chunks that move to another shard during one round are filled in the next one.
+  absl::Status Run() {
+    while (true) {
+      TERRANE_ASSIGN_OR_RETURN(TargetsOfShards open, OpenTargets());
+      if (open.empty()) return absl::OkStatus();
+      std::vector<std::pair<std::string, std::vector<LoadTarget>>> work(open.begin(), open.end());
+      RunJobs(work.size(), work.size(), [&](size_t shard) {
+        const absl::Status loaded = LoadShard(work[shard].first, std::move(work[shard].second));
+        const std::lock_guard lock(mutex_);
+        failure_.Update(loaded);
+        return absl::OkStatus();
+      }).IgnoreError();
+      TERRANE_RETURN_IF_ERROR(failure_);
+    }
+  }
+
+ private:
+  using TargetsOfShards = std::map<std::string, std::vector<LoadTarget>>;
+
+  absl::StatusOr<TargetsOfShards> OpenTargets() {
+    v1::Catalog present;
+    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, call_));
+    std::map<uint32_t, uint32_t> saved_ids;  // by those of the cluster
+    for (const v1::Collection& collection : present.collections()) {
+      const auto saved = saved_ids_.find(collection.name());
+      if (saved != saved_ids_.end()) saved_ids[collection.id()] = saved->second;
+    }
+    TargetsOfShards open;
+    const std::lock_guard lock(mutex_);
+    for (const v1::Chunk& chunk : present.chunks()) {
+      const auto saved = saved_ids.find(chunk.collection_id());
+      if (saved == saved_ids.end()) continue;
+      LoadTarget target;
+      *target.mutable_chunk() = chunk;
+      target.set_saved_collection_id(saved->second);
+      if (!IsLoaded(target)) open[chunk.shard()].push_back(std::move(target));
+    }
+    return open;
+  }
+
+  // Chunks may have been split or merged since.
+  bool IsLoaded(const LoadTarget& target) {
+    const std::map<std::string, KeyRange>& loaded = loaded_[target.saved_collection_id()];
+    const KeyRange wanted = KeysOfTarget(target);
+    for (std::optional<std::string> reached = wanted.min; reached && wanted.Contains(*reached);) {
+      const auto next = loaded.upper_bound(*reached);
+      if (next == loaded.begin() || !std::prev(next)->second.Contains(*reached)) return false;
+      reached = std::prev(next)->second.max;
+    }
+    return true;
+  }
+
+  void NoteLoaded(const LoadTarget& target) {
+    std::map<std::string, KeyRange>& loaded = loaded_[target.saved_collection_id()];
+    const KeyRange keys = KeysOfTarget(target);
+    for (auto part = loaded.lower_bound(keys.min); part != loaded.end() && keys.Contains(part->second);)
+      part = loaded.erase(part);
+    loaded[keys.min] = keys;
+  }
+
+  void AddGroupsOf(const LoadTarget& target, std::set<uint64_t>* groups) const {
+    const KeyRange keys = KeysOfTarget(target);
+    const uint32_t id = target.saved_collection_id();
+    auto mark = std::ranges::partition_point(plan_.groups, [&](const v1::KeyMark& one) {
+      return one.collection_id() != id ? one.collection_id() < id : one.key() <= keys.min;
+    });
+    if (mark != plan_.groups.begin()) groups->insert(std::prev(mark)->value());
+    for (; mark != plan_.groups.end() && mark->collection_id() == id && keys.Contains(mark->key()); ++mark)
+      groups->insert(mark->value());
+  }
+
+  // The targets come by collection and key.
+  v1::LoadChunksRequest RequestFor(const std::vector<LoadTarget>& targets) const {
+    v1::LoadChunksRequest request;
+    request.set_until(EndOfMoment(plan_.moment_ms));
+    request.set_as_writes(as_writes_);
+    std::set<uint64_t> groups;
+    std::set<uint32_t> collections;
+    const v1::ShardFile* last = nullptr;
+    for (const LoadTarget& target : targets) {
+      *request.add_targets() = target;
+      AddGroupsOf(target, &groups);
+      collections.insert(target.saved_collection_id());
+      const auto files = documents_.find(target.saved_collection_id());
+      if (files == documents_.end()) continue;
+      const KeyRange keys = KeysOfTarget(target);
+      auto file = std::ranges::partition_point(
+          files->second, [&keys](const v1::ShardFile* one) { return one->last_key() < keys.min; });
+      for (; file != files->second.end() && (!keys.max || (*file)->first_key() < *keys.max); ++file) {
+        if (std::exchange(last, *file) != *file) *request.add_document_files() = **file;
+      }
+    }
+    for (const v1::ShardFile& file : plan_.change_files) {
+      const auto of_file = plan_.checked.groups().find(file.name());
+      if (of_file != plan_.checked.groups().end() &&
+          std::ranges::any_of(of_file->second.groups(), [&](uint32_t group) { return groups.contains(group); }) &&
+          std::ranges::any_of(file.collections(), [&](uint32_t id) { return collections.contains(id); }))
+        (*request.add_change_files() = file).clear_collections();
+    }
+    return request;
+  }
+
+  absl::Status LoadShard(const std::string& shard, std::vector<LoadTarget> targets) {
+    bool is_first = true;
+    return jobs_.Repeat([&](bool* advanced) -> absl::Status {
+      if (!std::exchange(is_first, false)) {
+        TERRANE_ASSIGN_OR_RETURN(TargetsOfShards open, OpenTargets());
+        targets = std::move(open[shard]);
+      }
+      if (targets.empty()) return absl::OkStatus();
+      size_t done = 0;
+      TERRANE_RETURN_IF_ERROR(jobs_.Run(shard, plan_.base->number(), RequestFor(targets), [&](v1::JobNews& news) {
+        const std::lock_guard lock(mutex_);
+        if (!failure_.ok()) return FailedPrecondition("another shard has failed");
+        for (const int32_t place : news.loaded()) {
+          if (place < 0 || place >= std::ssize(targets))
+            return Internal("shard ", shard, " has named an unknown chunk");
+          NoteLoaded(targets[static_cast<size_t>(place)]);
+          *advanced = true;
+          ++done;
+        }
+        bytes_ = std::min(bytes_ + news.bytes(), all_bytes_);  // several shards may read a file
+        return tell_(StrCat("restoring: ", FormatBytes(bytes_), " of ", FormatBytes(all_bytes_), jobs_.Detour()));
+      }));
+      return done == targets.size() ? absl::OkStatus() : Unavailable("shard ", shard, " has left out chunks");
+    });
+  }
+
+  client::Client& client_;
+  ShardJobs& jobs_;
+  const RestorePlan& plan_;
+  const bool as_writes_;
+  const client::CallOptions& call_;
+  const Tell& tell_;
+  std::map<std::string, uint32_t> saved_ids_;                        // by name
+  std::map<uint32_t, std::vector<const v1::ShardFile*>> documents_;  // by collection
+  int64_t all_bytes_ = 0;
+  std::mutex mutex_;                                            // guards the rest
+  std::map<uint32_t, std::map<std::string, KeyRange>> loaded_;  // by collection and first key
+  int64_t bytes_ = 0;
+  absl::Status failure_;  // ends the jobs of all shards
+};
+
+}  // namespace
+
+absl::Status LoadByShards(client::Client& client, ShardJobs& jobs, const RestorePlan& plan, bool as_writes,
+                          const client::CallOptions& call, const Tell& tell) {
+  return ChunkLoader(&client, &jobs, &plan, as_writes, &call, &tell).Run();
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,56 @@
+// Brings the documents of a restore into one chunk of this shard, which must lead.
+//
+// They come as segments, like those of a move. Where that is not possible or not worth it, they pass through the log as writes.
+// Documents that exist stay as they are, so a later attempt continues where an earlier one has ended.
+#pragma once
+
+#include <functional>
+#include <memory>
+#include <span>
+
+#include "shard/backup/job_files.h"
+#include "shard/core.h"
+#include "transfer/packed_records.h"
+
+namespace terrane::shard {
+
+// See SegmentFiles::HoldOnMajority.
+using HoldRestoredFiles =
+    std::function<absl::Status(CopyId, std::span<const storage::SegmentFile>, const std::function<bool()>& cancelled)>;
+
+// Use it on one thread; calls block. kAborted: the chunk has moved, split or changed meanwhile.
+class ChunkFiller {
+ public:
+  // All must outlive this object.
+  ChunkFiller(const Core* core, const HoldRestoredFiles* hold, const JobFiles* files, const terrane::v1::Chunk* chunk)
+      : core_(*core), hold_(*hold), files_(*files), chunk_(*chunk), copy_(chunk->copy_id()) {}
+
+  absl::Status Begin(bool as_writes);
+  // In the order of shard key and id.
+  absl::Status Add(const PackedRecord& document);
+  absl::Status Finish();
+
+ private:
+  // Whether the chunk has had it before. Counts the documents that it passes.
+  absl::StatusOr<bool> Exists(const PackedRecord& document);
+  absl::Status BeginSegment();
+  absl::Status ProposeSegment();
+  absl::Status ProposeWrites();
+  absl::Status Propose(terrane::v1::ShardEntry entry) const;
+
+  const Core& core_;
+  const HoldRestoredFiles& hold_;
+  const JobFiles& files_;
+  const terrane::v1::Chunk& chunk_;
+  const CopyId copy_;
+  Term term_;
+  bool may_use_segments_ = false;
+  bool is_capped_ = false;
+  std::unique_ptr<storage::DocumentCursor> existing_;
+  storage::ChunkDigest digest_;  // of the documents that were passed or added
+  terrane::v1::WriteEntry writes_;
+  size_t write_bytes_ = 0;
+  std::unique_ptr<storage::SegmentWriter> segment_;
+};
+
+}  // namespace terrane::shard
