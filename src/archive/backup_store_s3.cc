@@ -31,6 +31,7 @@ constexpr std::chrono::milliseconds kLongestS3Pause(2000);
 constexpr std::chrono::milliseconds kPatienceWithUnknownStore(2000);
 constexpr long kS3ConnectSeconds = 10;
 constexpr long kS3SilenceSeconds = 60;
+constexpr size_t kLongestS3Answer = size_t{16} << 20;  // that is no file
 
 struct S3Place {
   std::string endpoint;  // without a slash at the end
@@ -43,13 +44,15 @@ struct S3Place {
 
 struct S3Request {
   const char* method = "GET";
-  std::string target;     // what follows the bucket in the URL
-  std::string_view body;  // of a PUT
-  std::string range;      // "0-99"; empty: everything
+  std::string target;                    // what follows the bucket in the URL
+  std::string_view body;                 // of a PUT
+  std::string range;                     // "0-99"; empty: everything
+  size_t most_bytes = kLongestS3Answer;  // the rest of the answer is not read
 };
 struct S3Answer {
   long code = 0;
   std::string body;
+  size_t most_bytes = 0;
 };
 
 // libcurl 7.88 signs the URL as it is, so the URL must have the encoding that the signature prescribes.
@@ -111,6 +114,7 @@ class S3Store final : public BackupStore {
     } else if (offset != 0) {
       request.range = StrCat(offset, "-");
     }
+    request.most_bytes = most == kWholeFile ? most : std::max(request.most_bytes, offset + most);
     TERRANE_ASSIGN_OR_RETURN(S3Answer answer, Send(request));
     if (answer.code == 416) return std::string();  // the file ends before `offset`
     TERRANE_RETURN_IF_ERROR(StatusOf(answer, name));
@@ -244,9 +248,9 @@ class S3Store final : public BackupStore {
     return handle;
   }
 
-  static size_t Receive(char* bytes, size_t, size_t size, void* body) {
-    static_cast<std::string*>(body)->append(bytes, size);
-    return size;
+  static size_t Receive(char* bytes, size_t, size_t size, void* target) {
+    S3Answer& answer = *static_cast<S3Answer*>(target);
+    return answer.body.append(bytes, size).size() > answer.most_bytes ? 0 : size;
   }
   static int AskCancelled(void* store, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
     const std::function<bool()>& cancelled = static_cast<const S3Store*>(store)->cancelled_;
@@ -269,7 +273,7 @@ class S3Store final : public BackupStore {
       set(CURLOPT_POSTFIELDSIZE_LARGE, static_cast<curl_off_t>(request.body.size()));
       set(CURLOPT_POSTFIELDS, request.body.empty() ? "" : request.body.data());
     }
-    S3Answer answer;
+    S3Answer answer{.most_bytes = request.most_bytes};
     std::array<char, CURL_ERROR_SIZE> cause{};
     set(CURLOPT_URL, StrCat(place_.endpoint, "/", S3Escape(place_.bucket, false), request.target).c_str());
     set(CURLOPT_CUSTOMREQUEST, request.method);
@@ -286,14 +290,15 @@ class S3Store final : public BackupStore {
     set(CURLOPT_LOW_SPEED_LIMIT, 1L);
     set(CURLOPT_LOW_SPEED_TIME, kS3SilenceSeconds);
     set(CURLOPT_WRITEFUNCTION, &Receive);
-    set(CURLOPT_WRITEDATA, &answer.body);
+    set(CURLOPT_WRITEDATA, &answer);
     set(CURLOPT_XFERINFOFUNCTION, &AskCancelled);
     set(CURLOPT_XFERINFODATA, this);
     // An interrupted command may still remove what it has written.
     set(CURLOPT_NOPROGRESS, std::string_view(request.method) == "DELETE" ? 1L : 0L);
     set(CURLOPT_ERRORBUFFER, cause.data());
     if (code == CURLE_OK) code = curl_.easy_perform(handle);
-    if (code == CURLE_OK) code = curl_.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.code);
+    if (code == CURLE_OK || answer.body.size() > answer.most_bytes)
+      code = curl_.easy_getinfo(handle, CURLINFO_RESPONSE_CODE, &answer.code);
     curl_.slist_free_all(headers);
     if (code == CURLE_OK) return answer;
     if (code == CURLE_ABORTED_BY_CALLBACK) return absl::CancelledError("interrupted");

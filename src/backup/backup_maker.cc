@@ -59,7 +59,9 @@ BackupMaker::BackupMaker(client::Client* client, BackupStore* store, BackupWishe
 absl::Status BackupMaker::Begin() {
   // Finds a wrong address or login without further attempts.
   v1::ListUsersResponse users;
-  TERRANE_RETURN_IF_ERROR(client_.Administer(v1::ListUsersRequest(), &users, call_));
+  const absl::Status allowed = client_.Administer(v1::ListUsersRequest(), &users, call_);
+  TERRANE_RETURN_IF_ERROR(absl::IsPermissionDenied(allowed) ? Annotate(allowed, "the role backup would be enough")
+                                                            : allowed);
   v1::Catalog catalog;
   TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
   if (catalog.settings().contains(kRestoreSetting))

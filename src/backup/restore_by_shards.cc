@@ -143,23 +143,33 @@ class ChunkLoader {
         TERRANE_ASSIGN_OR_RETURN(TargetsOfShards open, OpenTargets());
         targets = std::move(open[shard]);
       }
-      if (targets.empty()) return absl::OkStatus();
-      size_t done = 0;
-      TERRANE_RETURN_IF_ERROR(jobs_.Run(shard, plan_.base->number(), RequestFor(targets), [&](v1::JobNews& news) {
-        const std::lock_guard lock(mutex_);
-        if (!failure_.ok()) return FailedPrecondition("another shard has failed");
-        for (const int32_t place : news.loaded()) {
-          if (place < 0 || place >= std::ssize(targets))
-            return Internal("shard ", shard, " has named an unknown chunk");
-          NoteLoaded(targets[static_cast<size_t>(place)]);
-          *advanced = true;
-          ++done;
-        }
-        bytes_ = std::min(bytes_ + news.bytes(), all_bytes_);  // several shards may read a file
-        return tell_(StrCat("restoring: ", FormatBytes(bytes_), " of ", FormatBytes(all_bytes_), jobs_.Detour()));
-      }));
-      return done == targets.size() ? absl::OkStatus() : Unavailable("shard ", shard, " has left out chunks");
+      // With another number of shards, one job for all would need the changes of the whole old cluster at once.
+      std::map<std::set<uint64_t>, std::vector<LoadTarget>> of_groups;
+      for (const LoadTarget& target : targets) {
+        std::set<uint64_t> groups;
+        if (!plan_.change_files.empty()) AddGroupsOf(target, &groups);
+        of_groups[groups].push_back(target);
+      }
+      for (const auto& [groups, some] : of_groups) TERRANE_RETURN_IF_ERROR(RunJob(shard, some, advanced));
+      return absl::OkStatus();
     });
+  }
+
+  absl::Status RunJob(const std::string& shard, const std::vector<LoadTarget>& targets, bool* advanced) {
+    size_t done = 0;
+    TERRANE_RETURN_IF_ERROR(jobs_.Run(shard, plan_.base->number(), RequestFor(targets), [&](v1::JobNews& news) {
+      const std::lock_guard lock(mutex_);
+      if (!failure_.ok()) return FailedPrecondition("another shard has failed");
+      for (const int32_t place : news.loaded()) {
+        if (place < 0 || place >= std::ssize(targets)) return Internal("shard ", shard, " has named an unknown chunk");
+        NoteLoaded(targets[static_cast<size_t>(place)]);
+        *advanced = true;
+        ++done;
+      }
+      bytes_ = std::min(bytes_ + news.bytes(), all_bytes_);  // several shards may read a file
+      return tell_(StrCat("restoring: ", FormatBytes(bytes_), " of ", FormatBytes(all_bytes_), jobs_.Detour()));
+    }));
+    return done == targets.size() ? absl::OkStatus() : Unavailable("shard ", shard, " has left out chunks");
   }
 
   client::Client& client_;

@@ -253,7 +253,9 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
   std::string covered;
   for (const v1::ArchivedBase& base : bases)
     StrAppend(&covered, covered.empty() ? "" : ", ", MomentText(base.from_ms()), " to ", MomentText(base.until_ms()));
-  return InvalidArgument("the archive does not cover ", MomentText(moment), ". It covers ", covered);
+  return InvalidArgument("the archive does not cover ", MomentText(moment),
+                         moment_ms ? "" : ", the moment of the restore that has begun in this cluster", ". It covers ",
+                         covered);
 }
 
 absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell) {

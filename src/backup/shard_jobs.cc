@@ -17,6 +17,8 @@ constexpr std::chrono::minutes kUsualPatienceWithJobs(1);
 constexpr std::chrono::milliseconds kBetweenAttemptsOfAJob(200);
 // Each try of a store that does not answer costs a shard many seconds.
 constexpr std::chrono::minutes kBetweenTriesOfAStore(5);
+// That have run for a while, but finished nothing.
+constexpr int kMostLongAttempts = 5;
 constexpr int kFilesInACheck = 4096;
 
 }  // namespace
@@ -86,20 +88,27 @@ absl::Status ShardJobs::Follow(const google::protobuf::Message& request, const v
       client_.ReadStream(request, &news, handle, {.deadline = kTimeForAJobOfAShard, .cancelled = call_.cancelled});
   // A proxy that stops cancels its calls.
   if (absl::IsCancelled(status) && !(call_.cancelled && call_.cancelled())) status = Unavailable(MessageOf(status));
+  if (!absl::IsUnavailable(status)) return status;
+  // This renews the keys of S3, if they have expired.
+  store_.Read(kManifestName, 0, 1).IgnoreError();
   const std::lock_guard lock(mutex_);
-  if (absl::IsUnavailable(status)) ++shards_[job.shard()].failures;
+  ++shards_[job.shard()].failures;
   return status;
 }
 
 absl::Status ShardJobs::Repeat(const std::function<absl::Status(bool*)>& attempt) const {
+  const std::chrono::milliseconds patience = call_.deadline.value_or(kUsualPatienceWithJobs);
   std::optional<MonotonicTime> failing_since;
-  while (true) {
+  for (int long_attempts = 0;;) {
     bool advanced = false;
+    const MonotonicTime began = Clock::System()->Now();
     absl::Status status = attempt(&advanced);
     if (!IsPassingBackupError(status)) return status;
     const MonotonicTime now = Clock::System()->Now();
-    if (advanced || !failing_since) failing_since = now;
-    if (now - *failing_since > call_.deadline.value_or(kUsualPatienceWithJobs)) return status;
+    if (advanced) long_attempts = 0;
+    const bool has_worked = now - began > 2 * patience && ++long_attempts <= kMostLongAttempts;
+    if (advanced || has_worked || !failing_since) failing_since = now;
+    if (now - *failing_since > patience) return status;
     if (call_.cancelled && call_.cancelled()) return absl::CancelledError("interrupted");
     std::this_thread::sleep_for(kBetweenAttemptsOfAJob);
   }

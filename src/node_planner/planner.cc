@@ -319,6 +319,8 @@ class Planner {
     const Group& shard = snapshot_.groups[index];
     const Roster& roster = rosters_[index];
     if (!roster.of_nodes || shard.drain != Group::Drain::kNone) return;
+    // Without a majority it would keep spares from others for good. A new shard has none before its first leader.
+    if (!roster.HasMajority() && shard.has_chunks) return;
     // The voters come first, also for the network and the disks of their sources.
     const bool may_step = roster.HasMajority() && !shard.busy && !has_step_[index] && roster.staying_learners == 0;
     non_voters_.PlanShard(index, roster, may_step);

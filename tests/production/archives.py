@@ -407,3 +407,14 @@ def continues_an_archive_after_an_upgrade(site: Site) -> None:
         copy = target.mongo().shop.orders
         assert list(copy.find(sort=[("_id", 1)])) == expected and copy.index_information()["code_1"]["unique"]
         copy.drop()
+
+
+def capped_collection_goes_on_after_a_later_clock(site: Site) -> None:
+    source, target = Node(site, "source", "--test-clock-offset=1h").start(), Node(site, "target").start()
+    driver(site, source).shop.create_collection("log", capped=True, size=4096, max=3).insert_many({"_id": -n} for n in range(5))
+    source.run("backup", "create", "backup")
+    target.run("restore", "backup")
+    log = driver(site, target).shop.log
+    for number in (5, 6):
+        log.insert_one({"_id": -number})
+    assert [one["_id"] for one in log.find()] == [-4, -5, -6]

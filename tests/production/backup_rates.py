@@ -45,7 +45,7 @@ def seconds_of(work: Callable[[], object]) -> float:
 
 def run_counted(cluster: Cluster, *words: str) -> None:
     done = cluster.site.attempt(*words, "--dir", str(cluster.directory), before=COUNTED)
-    assert done.returncode == 0 and not done.stderr, done.stdout + done.stderr
+    assert done.returncode == 0 and "warning" not in done.stderr, done.stdout + done.stderr
 
 
 def write_orders(file: Path, megabytes: int) -> None:

@@ -5,6 +5,7 @@ import argparse
 import concurrent.futures
 import contextlib
 import ctypes
+import json
 import os
 import socket
 import statistics
@@ -82,7 +83,7 @@ class World(Network):
 
 def median_seconds(action: Callable[[], object]) -> float:
     times = []
-    for _ in range(60):
+    for _ in range(120):
         began = time.monotonic()
         action()
         times.append(time.monotonic() - began)
@@ -138,8 +139,10 @@ class Terrane:
 
     def move(self, through: Node, name: str, *options: str) -> Any:
         chunk = through.ask("chunk", "list", f"shop.{name}")["chunks"][0]["chunk"]
-        return through.ask("chunk", "move", f"shop.{name}", "--chunk", chunk["range"]["min"], "--to", "s2" if chunk["shard"] == "s1" else "s1",
-                           *options)
+        target = "s2" if chunk["shard"] == "s1" else "s1"
+        lines = through.run("chunk", "move", f"shop.{name}", "--chunk", chunk["range"]["min"], "--to", target, "--json", *options)
+        move = json.loads(lines.splitlines()[-1])
+        return move.get("migration", move)
 
     def measure(self) -> None:
         world = self.world
@@ -167,11 +170,11 @@ class Terrane:
         report("three shifts: longest request", period.longest / round_trip, "round trips")
         for where in ("both leaders in eu", "leaders in eu and us"):
             if "us" in where:
-                self.first.run("settings", "set", "regions.preferred", "")
+                self.first.run("settings", "reset", "regions.preferred")
                 self.first.run("settings", "set", "nodes.automatic", "off")
                 [number] = [node["number"] for node in self.first.status()["nodes"]
                             if node["region"] == "us" and any(role["shard"] == "s2" for role in node["roles"])]
-                self.first.run("shard", "step-down", "s2", "--to", number)
+                self.first.run("shard", "step-down", "s2", "--to", str(number))
             pauses = [float(self.move(self.first, "orders", "--wait")["figures"]["write_pause_ms"]) for _ in range(6)]
             report(f"six moves, {where}: longest pause of writes", max(pauses) / 1000 / round_trip, "round trips", 10)
         self.first.run("settings", "set", "nodes.automatic", "on")
@@ -197,9 +200,9 @@ class Terrane:
         transfers.await_commit()
         time.sleep(0.1)  # into the next commit
         world.cut(region, True)
-        period = traffic.end_period()
         transfers.await_commit()
-        through.run("move", "watch", move)
+        through.run("move", "watch", str(move))
+        period = traffic.end_period()
         world.cut(region, False)
         report(f"Terrane without {region}: longest request", period.longest, "s")
         report(f"Terrane without {region}: longest transaction", transfers.longest, "s")
@@ -229,11 +232,15 @@ def lose_regions_of_mongodb(world: World) -> None:
         traffic = world.within(other, lambda: Traffic(uri, collection=f"without_{region}"))
         traffic.end_period()
         world.cut(region, True)
+        hellos = [member for member, name in zip(members, REGIONS) if name != region]
+        began = time.monotonic()
+        wait_until(lambda: any(member.command("hello")["isWritablePrimary"] for member in hellos), "there is a primary")
+        report(f"MongoDB without {region}: until it has a primary", time.monotonic() - began, "s")
         period = traffic.end_period()
         traffic.finish()
         world.cut(region, False)
         report(f"MongoDB without {region}: longest request", period.longest, "s")
-        report(f"MongoDB without {region}: errors in {other}", len(period.errors), "")
+        report(f"MongoDB without {region}: errors in {other} {period.errors[:1] or ''}", len(period.errors), "")
 
 
 def main() -> int:
@@ -242,6 +249,7 @@ def main() -> int:
     parser.add_argument("--round-trip", type=float, default=30, metavar="MS")
     parser.add_argument("--parts", nargs="+", choices=("latencies", "losses", "mongodb"), default=("latencies", "losses", "mongodb"))
     options = parser.parse_args()
+    sys.setswitchinterval(0.0002)  # otherwise a measured request waits 5 ms for another thread of this program
     pymongo.helpers._handle_exception = lambda: None  # PyMongo 3 prints a traceback when its pool meets a stopped server
     print("| | figure | at most |\n|---|--:|--:|")
     with tempfile.TemporaryDirectory(prefix="terrane-regions-") as work, contextlib.ExitStack() as ends:

@@ -62,6 +62,21 @@ def backup_outlasts_a_busy_store_and_its_keys(site: Site) -> None:
         wait_until(lambda: any(name.startswith("changes-") for name in store.written), "the change is stored")
     site.refused("TERRANE_S3_KEYS_COMMAND can renew", "backup", "list", place)
 
+    # The keys expire in the middle of a shard's job.
+    def expires(method: str, name: str) -> bool:
+        if sum(written.startswith("documents-") for written in store.written) >= 2:
+            (site.work / "keys").write_text(json.dumps({"AccessKeyId": KEY, "SecretAccessKey": KEY, "SessionToken": "fourth"}))
+            store.token = "fourth"
+        return False
+
+    for number in range(20):
+        orders.database[f"more{number}"].insert_one({})
+    assert follower
+    follower.kill()
+    store.is_busy = expires
+    site.environment["TERRANE_S3_KEYS_COMMAND"] = "cat keys"
+    assert node.ask("backup", "create", place + "2")["relayed_bytes"] == 0 and store.token == "fourth"
+
 
 def imports_from_mongodb(site: Site) -> None:
     os.environ["PATH"] += f":{outside_program('TERRANE_MONGODB')}"

@@ -359,6 +359,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "EncryptedBackupsRefuseWrongKeysAndChangedBytes": encrypted_backups.refuse_wrong_keys_and_changed_bytes,
     "RestoredMomentsHaveTheirOwnSchemas": restored_moments.have_their_own_documents_and_schemas,
     "RestoresBackupsOfFormats2And3": archives.keeps_formats_2_and_3,
+    "RestoredCappedCollectionGoesOnAfterALaterClock": archives.capped_collection_goes_on_after_a_later_clock,
     "ArchiveContinuesAfterAnUpgrade": archives.continues_an_archive_after_an_upgrade,
     "ArchiveOfFormat2FollowsChangesOfCollections": lambda site: archives.follows_changes_of_collections(site, of_format_2=True),
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,

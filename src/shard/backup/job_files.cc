@@ -21,6 +21,7 @@ constexpr std::chrono::milliseconds kBetweenLooksAtTheCommand(50);
 constexpr std::chrono::seconds kPatienceWithTheStore(10);
 // A job that has rested may catch up for this long.
 constexpr std::chrono::seconds kLongestBurst(1);
+constexpr size_t kLargestShardFile = size_t{64} << 20;
 
 }  // namespace
 
@@ -101,6 +102,18 @@ void JobFiles::GiveUpStore(const absl::Status& why) {
   Tell(std::move(news)).IgnoreError();
 }
 
+// The keys of S3 may have expired. The next job gets new ones, and the rest of a shard need not pass through the command.
+absl::Status JobFiles::NoteUseOfStore(const absl::Status& outcome) {
+  if (outcome.ok()) {
+    has_used_store_ = true;
+  } else if (has_used_store_ && !job_.place().bucket().empty() && !absl::IsNotFound(outcome)) {
+    return Unavailable(MessageOf(outcome));
+  } else {
+    GiveUpStore(outcome);
+  }
+  return absl::OkStatus();
+}
+
 bool JobFiles::is_unreachable() const {
   const std::lock_guard lock(mutex_);
   return is_unreachable_;
@@ -132,8 +145,8 @@ absl::Status JobFiles::Write(std::string_view stem, std::string_view content, v1
   TERRANE_RETURN_IF_ERROR(KeepToRate(stored.size()));
   if (archive::BackupStore* const store = Store()) {
     const absl::Status written = store->Write(name, stored);
+    TERRANE_RETURN_IF_ERROR(NoteUseOfStore(written));
     if (written.ok()) return TellProgress(file->bytes());
-    GiveUpStore(written);
   }
   v1::JobNews news;
   news.set_bytes(file->bytes());
@@ -145,8 +158,8 @@ absl::Status JobFiles::Write(std::string_view stem, std::string_view content, v1
 absl::StatusOr<std::string> JobFiles::Fetch(const std::string& name) {
   absl::StatusOr<std::string> stored = Unavailable("this shard cannot use the place of the backup");
   if (const archive::BackupStore* const store = Store()) {
-    stored = store->ReadAll(name);
-    if (!stored.ok()) GiveUpStore(stored.status());
+    stored = store->Read(name, 0, kLargestShardFile);
+    TERRANE_RETURN_IF_ERROR(NoteUseOfStore(stored.status()));
   }
   if (!stored.ok() && use_ == Use::kRead) stored = supplied_.Ask(job_.id(), name, link_);
   if (stored.ok()) TERRANE_RETURN_IF_ERROR(KeepToRate(stored->size()));

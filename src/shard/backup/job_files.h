@@ -1,6 +1,7 @@
 // How a job of a backup or a restore reaches the archive: by itself if it can, and otherwise through the command.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <map>
@@ -62,6 +63,8 @@ class JobFiles final : public archive::ShardFileSource {
   archive::BackupStore* Store();
   absl::Status OpenStore();
   void GiveUpStore(const absl::Status& why);
+  // Fails if the job should end. After another error, the command takes over.
+  absl::Status NoteUseOfStore(const absl::Status& outcome);
   absl::Status KeepToRate(size_t bytes);
 
   const terrane::v1::BackupJob& job_;
@@ -70,6 +73,7 @@ class JobFiles final : public archive::ShardFileSource {
   SuppliedFiles& supplied_;
   std::once_flag opened_;
   std::unique_ptr<archive::BackupStore> store_;
+  std::atomic<bool> has_used_store_{false};
   mutable std::mutex mutex_;  // guards the rest
   bool is_unreachable_ = false;
   uint32_t files_ = 0;

@@ -5,6 +5,7 @@
 #include <map>
 #include <mutex>
 
+#include "absl/container/flat_hash_set.h"
 #include "archive/run_jobs.h"
 #include "common/status.h"
 #include "document/bytes.h"
@@ -23,9 +24,13 @@ std::string KeyInScratch(uint32_t collection, std::string_view shard_key) {
   return key.append(shard_key);
 }
 
+std::string DocumentInScratch(const v1::ShardChangeFile::Change& change) {
+  return KeyInScratch(change.collection_id(), change.shard_key()).append(change.id());
+}
+
 storage::ScratchRecord RecordInScratch(const v1::ShardChangeFile::Change& change) {
   storage::ScratchRecord record;
-  record.key = KeyInScratch(change.collection_id(), change.shard_key()).append(change.id());
+  record.key = DocumentInScratch(change);
   document::AppendBig(~uint64_t{change.time()}, &record.key);
   document::AppendBig(~change.order(), &record.key);
   PackedRecord{.shard_key = change.shard_key(), .id = change.id(), .value = change.document()}.AppendTo(&record.value);
@@ -114,8 +119,9 @@ class LoadJob {
     if (!request_.change_files().empty()) {
       TERRANE_ASSIGN_OR_RETURN(changes_, core_.store->NewScratch());
     }
+    // The latest first, so that the table need not take the older versions of a document.
     TERRANE_RETURN_IF_ERROR(archive::RunJobs(request_.change_files().size(), threads_, [this](size_t number) {
-      return SortChanges(request_.change_files(static_cast<int>(number)));
+      return SortChanges(request_.change_files().rbegin()[static_cast<ptrdiff_t>(number)]);
     }));
     // One chunk that has moved shall not cost the others their turn.
     std::mutex mutex;
@@ -142,8 +148,15 @@ class LoadJob {
     TERRANE_RETURN_IF_ERROR(core_.store->CheckSpace(static_cast<uint64_t>(file.bytes())));
     TERRANE_ASSIGN_OR_RETURN(const v1::ShardChangeFile content, files_.Changes(file));
     std::vector<storage::ScratchRecord> records;
-    for (const v1::ShardChangeFile::Change& change : content.changes()) {
-      if (IsWanted(change)) records.push_back(RecordInScratch(change));
+    absl::flat_hash_set<std::string> seen;
+    const std::unique_ptr<storage::ScratchCursor> known = changes_->NewCursor();
+    for (auto change = content.changes().rbegin(); change != content.changes().rend(); ++change) {
+      if (!IsWanted(*change)) continue;
+      const auto [document, is_latest] = seen.insert(DocumentInScratch(*change));
+      if (!is_latest) continue;
+      storage::ScratchRecord record = RecordInScratch(*change);
+      known->Seek(*document);
+      if (!known->Valid() || known->key() > record.key) records.push_back(std::move(record));
     }
     TERRANE_RETURN_IF_ERROR(changes_->Put(records));
     return files_.TellProgress(file.bytes());

@@ -90,7 +90,9 @@ absl::StatusOr<std::vector<storage::Digest>> DigestsAtTime(const ChunkSnapshot& 
       const v1::Chunk& chunk = request.chunks(place);
       if (chunk.collection_id() != logged.collection || !FromProto(chunk.range()).Contains(logged.change.shard_key()))
         return absl::OkStatus();
-      if (entry.origin() != 0) return Aborted("a chunk has just moved");
+      // A fold fills another copy with the same keys.
+      if (entry.origin() != 0)
+        return entry.copy_id() == chunk.copy_id() ? Aborted("a chunk has just moved") : absl::OkStatus();
       TERRANE_ASSIGN_OR_RETURN(const storage::Digest difference, logged.Difference());
       digests[static_cast<size_t>(place)] -= difference;
       return absl::OkStatus();

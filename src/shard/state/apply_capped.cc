@@ -11,6 +11,24 @@ namespace terrane::shard {
 
 namespace v1 = terrane::v1;
 
+namespace {
+
+// The time for new keys. Restored documents have theirs from another cluster, whose time may have been later.
+absl::StatusOr<uint64_t> TimeAfterLastKey(storage::Store& store, CopyId copy, uint64_t entry_time) {
+  // Apply() has committed all entries before this one.
+  TERRANE_ASSIGN_OR_RETURN(const auto view, store.View(copy));
+  const auto newest = view->DocumentsBackward(copy, KeyRange());
+  TERRANE_RETURN_IF_ERROR(newest->status());
+  if (!newest->Valid()) return entry_time;
+  std::string_view encoded = newest->shard_key();
+  TERRANE_ASSIGN_OR_RETURN(const document::Value key, document::DecodeKey(&encoded));
+  if (key.view().type() != document::Type::kBinary || key.view().AsBinary().size() < sizeof entry_time)
+    return entry_time;
+  return std::max(entry_time, document::LoadBig<uint64_t>(key.view().AsBinary()) + 1);
+}
+
+}  // namespace
+
 absl::Status Applier::ApplyCappedWrite(Position position, EntryEffects* effects, replication::ApplyResult* result) {
   v1::WriteEntry* const write = effects->entry.mutable_write();
   const bool is_here = !ownership_.OfCopy(CopyId(write->copy_id())).empty();
@@ -30,6 +48,10 @@ absl::Status Applier::ApplyCappedWrite(Position position, EntryEffects* effects,
 
 absl::Status Applier::PlaceInCapped(Position position, v1::WriteEntry* write) {
   const std::string unplaced = document::EncodeKey(document::ValueView());
+  uint64_t time = entry_time_;
+  if (feature_level() >= kVersion02Level) {
+    TERRANE_ASSIGN_OR_RETURN(time, TimeAfterLastKey(*store_, CopyId(write->copy_id()), entry_time_));
+  }
   for (int i = 0, given = write->changes_size(); i < given; ++i) {
     v1::Change& change = *write->mutable_changes(i);
     if (change.document().empty()) continue;
@@ -44,7 +66,7 @@ absl::Status Applier::PlaceInCapped(Position position, v1::WriteEntry* write) {
     }
     // The time comes first, because it also grows from one owner to the next.
     std::string key;
-    document::AppendBig(entry_time_, &key);
+    document::AppendBig(time, &key);
     document::AppendBig(position.value(), &key);
     document::AppendBig(static_cast<uint32_t>(i), &key);
     // The retry record stays where a repeated insert looks for it.

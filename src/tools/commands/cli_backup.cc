@@ -144,6 +144,7 @@ class LongCommand {
                  RelayedText(content.relayed_bytes)));
   }
 
+  // `place` is what `terrane restore` needs.
   void Report(const MadeBackup& made, const std::string& place) {
     if (!made.copy) {
       return Print(JsonObject().Add("created_ms", made.base->until_ms()).Add("relayed_bytes", made.relayed_bytes),
@@ -205,7 +206,9 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
     const absl::StatusOr<MadeBackup> made = maker.Make();
     command.Erase();
     if (made.ok()) {
-      command.Report(*made, options.place);
+      command.Report(*made, StrCat(options.place, options.key_file      ? " --key-file " + *options.key_file
+                                                  : options.key_command ? " --key-command ..."
+                                                                        : ""));
       ShowPruned(cli, made->pruned, "removed");
     } else if (BackupIsInterrupted()) {
       if (!first) break;
