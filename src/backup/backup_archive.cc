@@ -70,8 +70,9 @@ absl::Status UseSecret(BackupStore& store, std::string_view secret) {
   if (found.ok() && found->wrapped_key().empty()) return NotEncrypted(store);
   absl::StatusOr<archive::Seal> seal =
       found.ok() ? archive::Seal::Unwrap(secret, found->wrapped_key()) : archive::Seal::Create(secret);
-  if (seal.ok()) store.set_seal(*std::move(seal));
-  return Annotate(seal.status(), "cannot open " + store.PathOf(""));
+  TERRANE_RETURN_IF_ERROR(Annotate(seal.status(), "cannot open " + store.PathOf("")));
+  store.set_seal(*std::move(seal));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<v1::BackupArchive> ReadArchive(const BackupStore& store) {

@@ -76,7 +76,7 @@ std::string WhyNotStop(Snapshot snapshot, const std::vector<NodeIndex>& nodes) {
   }
   // Each of them counts as gone, and none as the cause.
   for (Group& group : snapshot.groups) {
-    std::ranges::stable_partition(group.members, std::not_fn(stops));
+    std::stable_partition(group.members.begin(), group.members.end(), std::not_fn(stops));
     for (Member& member : group.members) member.caught_up = member.caught_up && !stops(member);
   }
   for (const NodeIndex node : nodes) {

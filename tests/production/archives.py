@@ -367,7 +367,8 @@ def keeps_format_1(site: Site) -> None:
 def keeps_formats_2_and_3(site: Site) -> None:
     """tests/fixtures has an archive of faaaf44, and an encrypted one of format 3."""
     target = Cluster(site, secured=False)
-    for number, key in (2, []), (3, ["--key-command", "echo the key of this fixture"]):
+    for number in (2, 3):
+        key = ["--key-command", "echo the key of this fixture"] if number == 3 else []
         fixture = str(SOURCE / f"tests/fixtures/backup-format-{number}")
         site.run("backup", "verify", fixture, *key)
         [base] = json.loads(site.run("backup", "list", fixture, "--json"))["bases"]
@@ -396,7 +397,8 @@ def continues_an_archive_after_an_upgrade(site: Site) -> None:
     node.start()
     site.refused("needs feature level 20", "backup", "create", "other", "--key-command", "echo 0123456789abcdef", "--proxy", node.address)
     wait_until(lambda: site.attempt("upgrade", "finish", "--proxy", node.address).returncode == 0, "the upgrade is finished")
-    for number, options in enumerate(([], ["--new-base"])):
+    for number in range(2):
+        options = ["--new-base"] * number
         orders.delete_one({"_id": number})
         moments.append((node.ask("backup", "create", "backup", *options)["until_ms"], list(orders.find(sort=[("_id", 1)]))))
     assert [any((site.work / f"backup/base-{base}").glob("*.bson")) for base in (1, 2)] == [True, False]

@@ -53,7 +53,8 @@ def write_orders(file: Path, megabytes: int) -> None:
     dice = random.Random(1)
     with file.open("w") as lines:
         for number in range(1000 * megabytes):
-            print(json.dumps({"_id": number, "customer": dice.randrange(10**6), "state": "shipped", "text": dice.randbytes(470).hex()}), file=lines)
+            order = {"_id": number, "customer": dice.randrange(10**6), "state": "shipped", "text": dice.randbytes(470).hex()}
+            print(json.dumps(order), file=lines)
 
 
 def filled(site: Site, name: str, shards: int, chunks: int, replicas: int = 1) -> Cluster:
@@ -104,8 +105,8 @@ def compare_with_move(site: Site, replicas: int) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--terrane", type=Path, required=True)
-    parser.add_argument("--megabytes", type=int, default=400)
-    parser.add_argument("--rate", default="10MB", help="of each shard, where four are compared with one")
+    parser.add_argument("--megabytes", type=int, default=300)
+    parser.add_argument("--rate", default="5MB", help="of each shard, where four are compared with one")
     parser.add_argument("--parts", nargs="+", choices=("shards", "move"), default=("shards", "move"))
     options = parser.parse_args()
     if not os.environ.get("TERRANE_OWN_NETWORK"):

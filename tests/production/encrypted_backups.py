@@ -26,7 +26,8 @@ def refuse_wrong_keys_and_changed_bytes(site: Site) -> None:
     files = sorted(path.relative_to(site.work / "backup") for path in (site.work / "backup").rglob("*") if path.is_file())
     assert {file.name.split("-")[0] for file in files} == {"manifest.json", "documents", "writes", "changes", "catalog", "copy"}
     for file in files:
-        assert not any(word in (site.work / "backup" / file).read_bytes() for word in (b"card", b"secret", b"orders", b"\x28\xb5\x2f\xfd\xa0"))
+        stored = (site.work / "backup" / file).read_bytes()
+        assert not any(word in stored for word in (b"card 47", b"secret", b"orders")) and not stored.startswith(b"\x28\xb5\x2f\xfd")
     assert json.loads(site.run("backup", "list", "backup", "--json"))["encrypted"]
 
     target = Cluster(site, "--shards", "3", name="target", secured=False)

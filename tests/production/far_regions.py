@@ -46,7 +46,8 @@ class World(Network):
     def __init__(self, site: Site, round_trip_ms: float) -> None:
         super().__init__(site, *MACHINES)
         for region in REGIONS:
-            self.shell("app", f"ip link add in-{region} up type bridge; ip tuntap add near-{region} mode tap; ip tuntap add far-{region} mode tap;"
+            self.shell("app", f"ip link add in-{region} up type bridge;"
+                       f"ip tuntap add near-{region} mode tap; ip tuntap add far-{region} mode tap;"
                        f"ip link set near-{region} master in-{region} up; ip link set far-{region} master eth0 up;"
                        f"ip link set {region}1 master in-{region}; ip link set {region}2 master in-{region}")
             hub = site.work / f"hub-{region}"
@@ -54,7 +55,8 @@ class World(Network):
             wait_until((hub / "ctl").exists, "the hub listens")
             self._run_until_the_end("wirefilter", "-v", f"{hub}:tap://far-{region}", "-d", str(round_trip_ms / 4))
         self.enter()
-        self.threads = {region: concurrent.futures.ThreadPoolExecutor(1, initializer=self._settle, initargs=[region]) for region in REGIONS}
+        self.threads = {region: concurrent.futures.ThreadPoolExecutor(1, initializer=self._settle, initargs=(region,))
+                        for region in REGIONS}
 
     def _run_until_the_end(self, *command: str) -> None:
         with (self.site.work / "network.log").open("ab") as log:

@@ -98,11 +98,13 @@ class Application:
         elif choice == 2:
             self._do(lambda: shop.command("collMod", name, validator={"n": {"$ne": -len(self.steps)}}))
         elif choice == 3:
-            self._do(shop.view.drop if "view" in self.steps[-1].schema else lambda: shop.command("create", "view", viewOn=name, pipeline=[]))
+            self._do(shop.view.drop if "view" in self.steps[-1].schema else
+                     lambda: shop.command("create", "view", viewOn=name, pipeline=[]))
         elif choice == 4 and self._has_index(name, "at_1"):
             self._do(lambda: shop.command("collMod", name, index={"name": "at_1", "expireAfterSeconds": len(self.steps)}))
         elif choice in (4, 5):
-            self._do(lambda: shop[name].drop_index("at_1") if self._has_index(name, "at_1") else shop[name].create_index("at", expireAfterSeconds=9))
+            self._do(lambda: shop[name].drop_index("at_1") if self._has_index(name, "at_1") else
+                     shop[name].create_index("at", expireAfterSeconds=9))
         elif self._has_index(name, "u_1"):
             self._do(lambda: shop[name].drop_index("u_1"))
         elif len(set(values)) == len(values):
@@ -169,7 +171,7 @@ def kill_a_replica(cluster: Cluster, dice: random.Random) -> None:
 def restore_with_a_kill(target: Cluster, ms: int, dice: random.Random) -> str:
     site = target.site
     command = [str(target.site.terrane), "restore", "backup", "--to", moment(ms), "--key-file", "key", "--dir", str(target.directory),
-               *dice.choice(([], [], ["--through-command"]))]
+               f"--through-command={'true' if dice.random() < 0.3 else 'false'}"]
     (site.work / "restore.log").write_text("")
     running = site.spawn([*command, "--max-rate", "4MB"], "restore.log")
     shop = target.mongo().shop
@@ -214,7 +216,8 @@ def have_their_own_documents_and_schemas(site: Site) -> None:
         listed = site.attempt("backup", "list", "backup", "--json").stdout
         return [base for base in json.loads(listed or '{"bases": []}')["bases"] if base["finished"]]
 
-    background = [Background(action) for action in (back_up_and_kill, lambda: source.move("shop.ballast", dice.randrange(4)), application.step)]
+    background = [Background(back_up_and_kill), Background(lambda: source.move("shop.ballast", dice.randrange(4))),
+                  Background(application.step)]
     wait_until(lambda: bases() or any(one.failure for one in background), "the first base is finished")
     time.sleep(SECONDS)  # how long the application runs
     kills, moves, steps = (one.finish() for one in background)
@@ -222,7 +225,8 @@ def have_their_own_documents_and_schemas(site: Site) -> None:
     assert "gap" not in (site.work / "backup.log").read_text()
     first_ms, last_ms = bases()[0]["from_ms"], bases()[-1]["until_ms"]
     changes = [step for step in application.steps if step.changes_schema and step.began_ms >= first_ms]
-    print(f"{steps} steps, {len(changes)} changes of the schema, {moves} moves, {kills} kills of a replica and of the backup, {len(bases())} bases")
+    print(f"{steps} steps, {len(changes)} changes of the schema, {moves} moves, {len(bases())} bases;",
+          f"{kills} kills of a replica and of the backup")
     source.run("cluster", "stop")
 
     target = Cluster(site, "--shards", "3", "--replicas", "3", name="target", secured=False)

@@ -21,6 +21,17 @@ TEST(SourceChoiceTest, BulkComesFromAFollowerAndSticksToIt) {
   EXPECT_EQ(choice.ForBulk(seconds(2)).endpoint, first.endpoint);
 }
 
+TEST(SourceChoiceTest, ANearLeaderComesBeforeFarFollowers) {
+  SourceChoice choice;
+  choice.SetEndpoints({"leader", "f1", "f2"});
+  const auto distance = [](const std::string& one) {
+    return milliseconds(one == "leader" ? 1 : one == "f1" ? 30 : 90);
+  };
+  EXPECT_EQ(choice.ForBulk(seconds(1), distance).endpoint, "leader");
+  choice.Failed("leader", seconds(1));
+  EXPECT_EQ(choice.ForBulk(seconds(1), distance).endpoint, "f1");
+}
+
 TEST(SourceChoiceTest, TheLeaderIsAskedOnlyWhenNoFollowerAnswersAndNotForLong) {
   SourceChoice choice;
   choice.SetEndpoints({"leader", "f1", "f2"});

@@ -47,11 +47,12 @@ class JobRelay {
     v1::ShardChangesResponse closed;
     TERRANE_RETURN_IF_ERROR(Call(closing, &closed, Clock::System()->Now() + kTimeForAStepOfAJob));
     job.set_position(closed.position());
-    std::ranges::rotate(replicas_, replicas_.begin() + 1);
+    std::rotate(replicas_.begin(), replicas_.begin() + 1, replicas_.end());
     // The command, and so its store, is probably near this proxy.
     if (replicas_.size() > 1) rpc::AwaitDistances(replicas_);
     if (replicas_.size() > 1) SortNearestFirst(&replicas_, rpc::KnownDistance);
-    std::ranges::rotate(replicas_, replicas_.begin() + static_cast<ptrdiff_t>(failures % replicas_.size()));
+    std::rotate(replicas_.begin(), replicas_.begin() + static_cast<ptrdiff_t>(failures % replicas_.size()),
+                replicas_.end());
     return Run(job, stream);
   }
 
@@ -70,7 +71,7 @@ class JobRelay {
             return stream.Write(std::move(news));
           }));
       // A replica that stops cancels its calls.
-      const absl::Status result = absl::IsCancelled(ended) ? Unavailable(endpoint, " has ended the job") : ended;
+      absl::Status result = absl::IsCancelled(ended) ? Unavailable(endpoint, " has ended the job") : ended;
       if (begun || stream.cancelled() || (!absl::IsUnavailable(result) && !absl::IsOutOfRange(result))) return result;
       if (!absl::IsOutOfRange(status)) status = result;
     }
@@ -79,7 +80,8 @@ class JobRelay {
 
  private:
   void LetLead(const std::string& leader) {
-    std::ranges::stable_partition(replicas_, [&](const std::string& endpoint) { return endpoint == leader; });
+    std::stable_partition(replicas_.begin(), replicas_.end(),
+                          [&](const std::string& endpoint) { return endpoint == leader; });
   }
 
   rpc::ChannelPool& pool_;

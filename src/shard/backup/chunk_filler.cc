@@ -79,7 +79,7 @@ absl::Status ChunkFiller::BeginSegment() {
 
 absl::Status ChunkFiller::ProposeSegment() {
   TERRANE_ASSIGN_OR_RETURN(const storage::BuiltSegment built, std::exchange(segment_, nullptr)->Finish());
-  const absl::Status held = hold_(copy_, built.files, [this] { return !files_.CheckWanted().ok(); });
+  absl::Status held = hold_(copy_, built.files, [this] { return !files_.CheckWanted().ok(); });
   if (!held.ok()) {
     core_.store->RemoveSegmentFiles([&built](std::string_view name) {
       return std::ranges::count(built.files, name, &storage::SegmentFile::name) > 0;

@@ -110,6 +110,7 @@ absl::Status CheckMayLead(const std::string& region, const v1::ListNodesResponse
   const std::map<std::string, RegionFigures> regions = FiguresOfRegions(list);
   if (!regions.contains(region)) {
     std::vector<std::string> names;
+    names.reserve(regions.size());
     for (const auto& [name, figures] : regions) names.push_back(name);
     return NotFound("no node is in the region ", region, DidYouMean(region, names));
   }
