@@ -71,7 +71,6 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddServeCommand(root, cli);
   AddInitCommand(root, cli);
   AddNodeCommands(root, cli);
-  AddRegionCommands(root, cli);
   AddClusterCommands(root, cli);
   AddStatusCommands(root, cli);
   AddCollectionCommands(root, cli);
@@ -81,6 +80,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddShardCommands(root, cli);
   AddBalancerCommands(root, cli);
   AddZoneCommands(root, cli);
+  AddRegionCommands(root, cli);
   AddMetadataCommands(root, cli);
   AddSettingsCommands(root, cli);
   AddUpgradeCommands(root, cli);

@@ -137,7 +137,7 @@ inline constexpr char kOtherSystemsListing[] = "Move in from MongoDB or MySQL; s
 inline constexpr char kRequestsListing[] = "Requests that run now; costly queries, with advice";
 inline constexpr char kAccessListing[] = "Users and their roles; certificates for TLS";
 inline constexpr char kServersListing[] = "Shards and metadata nodes: list, add, remove, ...";
-inline constexpr char kPlacementListing[] = "Keep the shards even; tie ranges of keys to shards";
+inline constexpr char kPlacementListing[] = "Keep the shards even; place keys, and leaders";
 inline constexpr char kInAndOutListing[] = "Bring documents in; write them or their changes out";
 inline constexpr char kSettingsListing[] = "Settings of the cluster; finish a new version";
 

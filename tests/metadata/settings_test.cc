@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 37u);
+  ASSERT_EQ(unset.size(), 40u);
   EXPECT_EQ(unset[31].name(), "migration.moves_per_shard");
   EXPECT_EQ(unset[31].value(), "4");
   EXPECT_EQ(unset[31].default_value(), "4");
   EXPECT_NE(unset[31].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 38u);
+  ASSERT_EQ(set.size(), 41u);
   EXPECT_EQ(set[31].value(), "2");
   EXPECT_EQ(set[31].default_value(), "4");
-  EXPECT_EQ(set[37].value(), "copying");
+  EXPECT_EQ(set[40].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {

@@ -53,7 +53,9 @@ TEST(TranslationTest, WeakensReadsAndWritesOnlyWhenAsked) {
   EXPECT_EQ(read("{'mode': 'primaryPreferred'}", "{'level': 'majority'}"), "");
   EXPECT_EQ(read("{}", "{'level': 'local'}"), "mode: LOCAL");
   EXPECT_EQ(read("{'mode': 'nearest', 'maxStalenessSeconds': 90, 'tags': []}", "{}"),
-            "mode: FOLLOWER max_staleness_ms: 90000");
+            "mode: FOLLOWER max_staleness_ms: 90000 nearest: true");
+  EXPECT_EQ(read("{'mode': 'secondaryPreferred', 'tags': [{'region': 'eu'}, {}]}", "{}"),
+            R"(mode: FOLLOWER regions: "eu" regions: "" or_leader: true)");
   EXPECT_EQ(read("{'mode': 'secondary'}", "{'level': 'linearizable'}"), "whole_commits: true");
   for (const char* concern : {"{'j': false}", "{'w': 'majority', 'wtimeout': 5}", "{'w': 2}"})
     EXPECT_EQ(*DurabilityOf(Bson(concern)), v1::MAJORITY);

@@ -167,7 +167,7 @@ absl::StatusOr<int> ShiftLeaders(Cli& cli, const RegionOptions& options) {
 
 void AddRegionCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("region", "Regions of the nodes: list, shift, maintain");
-  group.ListedAs(kNodesListing).Hint("A node names its region when it starts: terrane serve --region NAME");
+  group.ListedAs(kPlacementListing).Hint("A node names its region when it starts: terrane serve --region NAME");
   const auto options = std::make_shared<RegionOptions>();
   AddCommand(group, cli, "list", "List the regions with their nodes, voters and leaders", options, ListRegions)
       .Example("terrane region list");
