@@ -88,7 +88,8 @@ REACH = {
     "userAdmin": USER_ADMIN, "userAdminAnyDatabase": ALL_USERS + "invalidateUserCache",
     "clusterMonitor": MONITOR, "clusterManager": MANAGER, "hostManager": HOST_MANAGER,
     "clusterAdmin": MONITOR + MANAGER + HOST_MANAGER + "Collections/Drop dropDatabase",
-    "backup": LOOKS_AT_CLUSTER + """Backups/GetCatalog Backups/NoteBackup Backups/ReadChunks Changes/Read Collections/ListIndexes
+    "backup": LOOKS_AT_CLUSTER + """BackupJobs/GetHistory BackupJobs/SaveChanges BackupJobs/SaveChunks
+        Backups/GetCatalog Backups/NoteBackup Backups/ReadChunks Changes/Read Collections/ListIndexes
         Documents/Aggregate Documents/Count Documents/Distinct Documents/Explain Documents/Find Documents/FindOne Documents/FindSorted
         Transactions/Run Users/List Workload/ListQueries aggregate collStats count dataSize distinct explain filemd5 find getMore
         listCollections listIndexes serverStatus getDiagnosticData""",
