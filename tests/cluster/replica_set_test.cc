@@ -213,7 +213,7 @@ TEST_F(ReplicaSetTest, FollowersAnswerReadsThatMayBeStale) {
   };
   EXPECT_THAT(find({"--read", "follower"}).out, HasSubstr("\"_id\": 1"));
   EXPECT_THAT(find({"--read", "local"}).out, HasSubstr("\"_id\": 1"));
-  EXPECT_THAT(find({"--read", "nearest"}).err, HasSubstr("is none of linearizable, local, follower"));
+  EXPECT_THAT(find({"--read", "any"}).err, HasSubstr("is none of linearizable, local, follower"));
   EXPECT_THAT(find({"--max-staleness", "1s"}).err, HasSubstr("--max-staleness is for --read follower only"));
   // Without a quorum nobody can say what is newest; what is there can still be read.
   ASSERT_TRUE(Await([&] { return Leader() != 0; }));

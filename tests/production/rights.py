@@ -58,7 +58,8 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "
                "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "BackupJobs/GetHistory BackupJobs/SaveChunks BackupJobs/SaveChanges BackupJobs/CheckFiles BackupJobs/LoadChunks "
-               "BackupJobs/SupplyFile Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers Recovery/Inspect Recovery/Recover", {})],
+               "BackupJobs/SupplyFile Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers "
+               "Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop, unless they are only for admin.
 MONGO: dict[str, list[tuple[str, Any]]] = {
