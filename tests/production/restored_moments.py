@@ -54,7 +54,9 @@ class Application:
     def _do(self, action: Callable[[], object], effect: Callable[[Documents], object] = lambda _: None, ddl: bool = True) -> None:
         began = time.time_ns() // 10**6
         action()
-        ended = time.time_ns() // 10**6
+        # After a failover, the cluster's time may be ahead of the clock.
+        latest = self.shop.command("ping")["operationTime"]
+        ended = max(time.time_ns() // 10**6, 1000 * latest.time + (latest.inc >> 16))
         effect(self.documents)
         self.steps.append(Step(began, ended, effect, schema_of(self.shop) if ddl else self.steps[-1].schema, ddl))
 
@@ -121,10 +123,9 @@ class Application:
         differences = []
         for count, (step, following) in enumerate(zip(self.steps, [*self.steps[1:], None])):
             step.effect(documents)
-            # Hybrid time may be a millisecond or two ahead of the clock.
             if step.began_ms > ms:
                 break
-            if following and following.ended_ms + 2 < ms:
+            if following and following.ended_ms < ms:
                 continue
             differ = [name for name in {*found, *documents}
                       if {one["_id"]: one for one in found.get(name, [{"_id": None}])} != documents.get(name)]
@@ -219,7 +220,9 @@ def have_their_own_documents_and_schemas(site: Site) -> None:
     background = [Background(back_up_and_kill), Background(lambda: source.move("shop.ballast", dice.randrange(4))),
                   Background(application.step)]
     wait_until(lambda: bases() or any(one.failure for one in background), "the first base is finished")
+    earlier = len(application.steps)
     time.sleep(SECONDS)  # how long the application runs
+    wait_until(lambda: any(step.changes_schema for step in application.steps[earlier + 1:]) or background[2].failure, "the schema changes")
     kills, moves, steps = (one.finish() for one in background)
     subprocess.run(create, cwd=site.work, check=True)
     assert "gap" not in (site.work / "backup.log").read_text()
