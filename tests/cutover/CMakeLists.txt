@@ -14,3 +14,5 @@ foreach(test follow_test switch_test force_test obstacle_test series_test shadow
   set_tests_properties(cutover.mongodb.${test} PROPERTIES TIMEOUT 1200 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()
 set_property(TEST cutover.mongodb.shadow_test APPEND PROPERTY FIXTURES_REQUIRED old_programs)
+# On an overloaded machine MongoDB does not set its write block in time, and the tool gives the switch up.
+set_tests_properties(cutover.mongodb.switch_test PROPERTIES RUN_SERIAL TRUE)
