@@ -257,7 +257,7 @@ TEST(SealTest, RefusesEachChangedByteAndEachCut) {
       changed[place] ^= 1;
       EXPECT_TRUE(absl::IsDataLoss(seal.Check("name", changed))) << place;
       EXPECT_TRUE(absl::IsDataLoss(seal.Check("name", stored.substr(0, place)))) << place;
-      // Whoever changes a file can also correct its checksum, the last 4 of 12 bytes.
+      // An attacker can correct the checksum too. It is the last 4 bytes of a trailer of 12.
       if (!seal.encrypts() || place >= stored.size() - 12) continue;
       const uint32_t crc = Crc32c(std::string_view(changed).substr(0, changed.size() - 12));
       changed.replace(changed.size() - sizeof crc, sizeof crc, reinterpret_cast<const char*>(&crc), sizeof crc);
