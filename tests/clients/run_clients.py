@@ -1,7 +1,7 @@
 #!/usr/bin/python3
-"""Runs the programs of docs/guide/clients.md, as they stand there, against a local cluster.
+"""Runs the programs of docs/guide/clients.md and docs/reference/grpc.md, as they stand there, against a local cluster.
 
-Each runs twice: the second time its documents are there already, and one of them has 5 MB.
+Those of the reference run twice: the second time their documents are there already, and one of them has 5 MB.
 
 usage: run_clients.py SOURCE TERRANE
 """
@@ -15,13 +15,13 @@ import tempfile
 from pathlib import Path
 
 SOURCE, TERRANE = (Path(argument).resolve() for argument in sys.argv[1:3])
-PAGE = (SOURCE / "docs/guide/clients.md").read_text()
+GUIDE, REFERENCE = "docs/guide/clients.md", "docs/reference/grpc.md"
 LARGE = 5_000_000  # bytes; gRPC clients take 4 MB unless told otherwise
 
 
-def block(language: str) -> str:
-    found = re.search(rf"```{language}\n(.*?)```", PAGE, re.S)
-    assert found, f"docs/guide/clients.md has no program in {language}"
+def block(page: str, language: str) -> str:
+    found = re.search(rf"```{language}\n(.*?)```", (SOURCE / page).read_text(), re.S)
+    assert found, f"{page} has no program in {language}"
     return found.group(1)
 
 
@@ -45,9 +45,12 @@ with tempfile.TemporaryDirectory(prefix="terrane-clients-") as directory:
         run(TERRANE, "cluster", "start", "--dir", cluster, "--shards", "2")
         environment = dict(os.environ, TERRANE_PROXY=(cluster / "p1/endpoint").read_text().strip())
         (work / "proto").symlink_to(SOURCE / "proto")
-        run("sh", "-ec", block("sh"), cwd=work)
-        (work / "client.py").write_text(block("python"))
-        (work / "client.js").write_text(block("javascript"))
+        run("sh", "-ec", block(GUIDE, "sh"), cwd=work)
+        run(TERRANE, "collection", "create", "shop.parts", env=environment)
+        printed = subprocess.check_output(["/usr/bin/python3", "-c", block(GUIDE, "python")], cwd=work, env=environment, text=True)
+        assert block(GUIDE, "text") == "...\n" + printed, f"the program of {GUIDE} printed {printed}"
+        (work / "client.py").write_text(block(REFERENCE, "python"))
+        (work / "client.js").write_text(block(REFERENCE, "javascript"))
         for name in ("package.json", "package-lock.json"):
             shutil.copy(SOURCE / "tests/clients" / name, work)
         run("npm", "ci", "--no-audit", "--no-fund", "--silent", cwd=work)
