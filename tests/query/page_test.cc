@@ -1,4 +1,4 @@
-// docs/guide/aggregation.md lists what there is, and its examples do what it says.
+// docs/reference/aggregation.md lists what there is, and its examples do what it says.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -13,7 +13,7 @@ namespace terrane::query {
 namespace {
 
 std::string ReadPage() {
-  std::ifstream file(TERRANE_SOURCE_DIR "/docs/guide/aggregation.md");
+  std::ifstream file(TERRANE_SOURCE_DIR "/docs/reference/aggregation.md");
   std::stringstream text;
   text << file.rdbuf();
   return text.str();
