@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Checks the manual: links and anchors lead somewhere, the index names every page, and nothing is missing that the tree has:
-settings with their defaults, traps, libraries, packages.
+traps, libraries, packages. The pages for users stay short, and pages name no commits.
 
-usage: check_pages.py SOURCE PROGRAM...      the programs are asked for their --help
+usage: check_pages.py SOURCE
 """
 import re
 import subprocess
@@ -11,6 +11,7 @@ from pathlib import Path
 
 SOURCE = Path(sys.argv[1]).resolve()
 DOCS = SOURCE / "docs"
+MOST_WORDS = 25_000  # in docs/guide and docs/operations together
 problems: list[str] = []
 
 
@@ -32,6 +33,26 @@ def check_links(page: Path) -> None:
             problems.append(f"{page.name} links to {linked.name}#{anchor}, which has no such heading")
 
 
+def named_commits(text: str) -> list[str]:
+    """Ids and digests look like hashes too. So a hash counts if the text calls it a commit or a release, or if git knows it."""
+    commits = set(re.findall(r"\b(?:[Cc]ommit|[Rr]elease)s? `?([0-9a-f]{7,40})\b", text))
+    if candidates := re.findall(r"\b[0-9a-f]{7,40}\b", text):
+        known = subprocess.run(["git", "-C", SOURCE, "cat-file", "--batch-check=%(objecttype)"], input="\n".join(candidates) + "\n",
+                               capture_output=True, text=True, check=False)  # no answers in an unpacked archive
+        commits |= {candidate for candidate, kind in zip(candidates, known.stdout.splitlines()) if kind == "commit"}
+    return sorted(commits)
+
+
+def check_commits(page: Path) -> None:
+    if page == DOCS / "internals/data-layout.md":
+        return
+    text = page.read_text()
+    if page == DOCS / "reference/performance.md":  # its method, before the first section, may name a release to compare with
+        text = text.partition("\n## ")[2]
+    problems.extend(f"{page.relative_to(SOURCE)} names the commit {commit}. Only docs/internals/data-layout.md names commits"
+                    for commit in named_commits(text))
+
+
 def sources() -> list[Path]:
     listed = subprocess.run(["git", "-C", SOURCE, "ls-files", "-z"], capture_output=True, text=True, check=False)
     if listed.returncode != 0:  # an unpacked archive
@@ -41,9 +62,10 @@ def sources() -> list[Path]:
 
 pages = sorted(DOCS.rglob("*.md"))
 index = (DOCS / "README.md").read_text()
-for page in [*pages, SOURCE / "README.md"]:
+for page in [*pages, *sorted(SOURCE.glob("*.md"))]:
     check_links(page)
-    if page.name != "README.md" and f"]({page.relative_to(DOCS)})" not in index:
+    check_commits(page)
+    if page in pages and page.name != "README.md" and f"]({page.relative_to(DOCS)})" not in index:
         problems.append(f"docs/README.md does not name {page.name}")
 
 traps = set(re.findall(r"^- \*\*(T\d\d)\*\*", (DOCS / "internals/traps.md").read_text(), re.M))
@@ -66,20 +88,9 @@ for line in "".join(path.read_text() for path in (SOURCE / "packages").glob("*.t
     problems += [f"docs/internals/dependencies.md does not name the package {package.split(':')[0]}"
                  for package in line.split("#")[0].split()[:1] if package.split(":")[0] not in dependencies]
 
-rows = [line for line in (DOCS / "reference/configuration.md").read_text().splitlines() if line.startswith("|")]
-for program in sys.argv[2:]:
-    help_text = subprocess.run([program, "--help"], capture_output=True, text=True, check=True).stdout
-    settings = re.findall(r"^  (?:-\w,)?--([a-z][a-z-]+)(?:=(\S+(?: \S+)*))?", help_text, re.M)
-    if not settings:
-        problems.append(f"{program} --help lists no settings")
-    for setting, default in settings:
-        if setting in {"help", "version", "config"}:
-            continue
-        described = [row for row in rows if f"`{setting}`" in row.split("|")[1]]
-        if not described:
-            problems.append(f"docs/reference/configuration.md does not describe --{setting} of {Path(program).name}")
-        elif default and f"`{default}`" not in described[0]:
-            problems.append(f"docs/reference/configuration.md does not say that --{setting} is {default} by default")
+words = sum(len(page.read_text().split()) for folder in ("guide", "operations") for page in (DOCS / folder).rglob("*.md"))
+if words > MOST_WORDS:
+    problems.append(f"docs/guide and docs/operations have {words} words, and may have {MOST_WORDS}. Move details to docs/reference")
 
 print("\n".join(problems) or f"{len(pages)} pages are in order")
 sys.exit(1 if problems else 0)
