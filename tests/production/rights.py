@@ -254,7 +254,7 @@ def check_program_of_manual(cluster: Cluster) -> None:
     (work / "stubs").mkdir()
     subprocess.run(f"protoc -I {SOURCE}/proto --python_out=stubs --grpc_out=stubs --plugin=protoc-gen-grpc=$(which grpc_python_plugin) "
                    f"{SOURCE}/proto/terrane/v1/*.proto", shell=True, cwd=work, check=True)
-    [program] = re.findall(r"^```python\n(.*?)^```", (SOURCE / "docs/operations/security.md").read_text(), re.M | re.S)
+    [program] = re.findall(r"^```python\n(.*?)^```", (SOURCE / "docs/reference/security.md").read_text(), re.M | re.S)
     environment = {**cluster.site.environment, "TERRANE_PROXY": cluster.proxy, "TERRANE_USER": "read:shop"}
     done = subprocess.run(["/usr/bin/python3", "-c", program], cwd=work, env=environment, capture_output=True, text=True, check=False)
     assert done.stdout == "read:shop\n", done.stderr
