@@ -71,13 +71,13 @@ def prometheus_answers_the_dashboard(site: Site) -> None:
     except urllib.error.HTTPError as error:
         assert error.code == 403
     context.load_cert_chain(site.work / "certs/client-prometheus-with-key.pem")
-    manual = (SOURCE / "docs/operations/monitoring.md").read_text()
+    manual = (SOURCE / "docs/reference/metrics.md").read_text()
     for name, process in cluster.processes.items():
         page = fetch(f"https://{process['http_endpoint']}/metrics", context)
         checked = subprocess.run(["promtool", "check", "metrics"], input=page, capture_output=True, text=True, check=False)
         assert checked.returncode == 0, f"{name}: {checked.stdout}{checked.stderr}"
         for metric in re.findall(r"^# TYPE (\S+)", page, re.M):
-            assert f"`{metric}`" in manual, f"docs/operations/monitoring.md lacks {metric}"
+            assert f"`{metric}`" in manual, f"docs/reference/metrics.md lacks {metric}"
 
 
 def slow_cluster(site: Site, *proxy_flags: str) -> tuple[Cluster, Path]:
