@@ -1,6 +1,6 @@
 #!/usr/bin/python3
-"""Starts the two clusters of docs/operations/install.md from the settings that the page prints. Its machines are loopback addresses.
-A driver must reach each of them.
+"""Starts the clusters of docs/operations/install.md and docs/reference/separate-processes.md from the settings that the pages
+print. Their machines are loopback addresses. A driver must reach each of them.
 
 usage: installation.py SOURCE DIRECTORY-OF-PROGRAMS
 """
@@ -19,20 +19,22 @@ SOURCE, PROGRAMS = (Path(argument).resolve() for argument in sys.argv[1:3])
 MACHINES = (1, 2, 3)
 START_LIMIT = 60  # seconds
 
-page = (SOURCE / "docs/operations/install.md").read_text()
+NODES = "docs/operations/install.md"
+SEPARATE = "docs/reference/separate-processes.md"
 
 
-def found(pattern: str, what: str) -> str:
-    match = re.search(pattern, page, re.M | re.S)
-    assert match, f"docs/operations/install.md has no {what}"
+def found(page: str, pattern: str, what: str) -> str:
+    match = re.search(pattern, (SOURCE / page).read_text(), re.M | re.S)
+    assert match, f"{page} has no {what}"
     return match.group(1)
 
 
-node_settings = textwrap.dedent(found(r"^ +```toml\n(.*?)^ +```", "settings of terrane serve"))
-role_settings: dict[str, str] = dict(re.findall(r"^`(\w+)\.toml`:\n\n```toml\n(.*?)^```", page, re.M | re.S))
-assert set(role_settings) == {"meta", "shard", "proxy"}, f"docs/operations/install.md has settings for {sorted(role_settings)}"
-drivers = found(r"Drivers connect to `mongodb://(db.*?)`", "address for drivers").split(",")
-first_use = found(r"^### 4\. First use\n\n```sh\n(.*?)^```", "first use")
+node_settings = textwrap.dedent(found(NODES, r"^ +```toml\n(.*?)^ +```", "settings of terrane serve"))
+role_settings: dict[str, str] = dict(
+    re.findall(r"^`(\w+)\.toml`:\n\n```toml\n(.*?)^```", (SOURCE / SEPARATE).read_text(), re.M | re.S))
+assert set(role_settings) == {"meta", "shard", "proxy"}, f"{SEPARATE} has settings for {sorted(role_settings)}"
+drivers = found(NODES, r"Drivers connect to `mongodb://(db.*?)`", "address for drivers").split(",")
+first_use = found(SEPARATE, r"^### 4\. First use\n\n```sh\n(.*?)^```", "first use")
 
 
 def on_loopback(text: str) -> str:
