@@ -1,7 +1,8 @@
-#!/usr/bin/python3
+#!/usr/bin/python3 -B
 """Makes an archive of the programs with their own libraries: archive.py BUILD_DIRECTORY VERSION OUTPUT_DIRECTORY
 
-It runs wherever it is unpacked. Of the system's libraries it needs only the C library, which must not be older than the one here.
+It runs wherever it is unpacked. Of the system's libraries it needs only glibc and the libgcc_s that comes with it. An archive
+that is made on Debian 12 needs glibc 2.34.
 """
 import platform
 import re
@@ -10,6 +11,8 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from older_glibc import needed_glibc, supply_arc4random
 
 ROOT = Path(__file__).resolve().parents[1]
 PROGRAMS = ("terrane", "terrane-meta", "terrane-mongod", "terrane-node", "terrane-proxy", "terrane-shard")
@@ -37,11 +40,11 @@ def libraries_of(programs: list[Path]) -> dict[str, Path]:
         if not path.startswith("/"):
             sys.exit(f"archive: the library {name} is missing")
         libraries[name] = Path(path).resolve()
-    of_the_system = {Path(line).name for line in run("dpkg-query", "--listfiles", "libc6").splitlines()}
+    of_the_system = {Path(line).name for line in run("dpkg-query", "--listfiles", "libc6", "libgcc-s1").splitlines()}
     return {name: path for name, path in libraries.items() if Path(name).name not in of_the_system}
 
 
-def add_licenses(libraries: list[Path], folder: Path) -> None:
+def add_licenses(libraries: list[Path], changes: str, folder: Path) -> None:
     owners = run("dpkg-query", "--search", *(f"*/{path.parent.name}/{path.name}" for path in libraries))
     # The first two are compiled into the programs.
     packages = sorted({"librocksdb-dev", "liblingua-stopwords-perl", *re.findall(r"^([^\s:]+):", owners, re.M)})
@@ -49,7 +52,7 @@ def add_licenses(libraries: list[Path], folder: Path) -> None:
     for package in packages:
         shutil.copy(f"/usr/share/doc/{package}/copyright", folder / package)
     sources = run("dpkg-query", "--show", "--showformat=${Package}: ${source:Package} ${source:Version}\n", *packages)
-    (folder / "README").write_text(f"The libraries are unchanged builds of these source packages of Debian.\n\n{sources}")
+    (folder / "README").write_text(f"The libraries are Debian's builds of these source packages. {changes}\n\n{sources}")
 
 
 def fill(build: Path, top: Path) -> None:
@@ -63,8 +66,11 @@ def fill(build: Path, top: Path) -> None:
     for name, path in libraries.items():
         (top / "lib" / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, top / "lib" / name)
-    add_licenses(list(libraries.values()), top / "licenses")
-    for name in ("README.md", "LICENSE"):
+    is_changed = supply_arc4random(top / "lib/libstdc++.so.6")
+    changes = "libstdc++ takes arc4random from a library of Terrane; nothing else is changed." if is_changed else "They are unchanged."
+    add_licenses(list(libraries.values()), changes, top / "licenses")
+    print(f"archive: it needs glibc {needed_glibc([*top.glob('bin/*'), *top.glob('lib/**/*.so*')])} or newer")
+    for name in ("README.md", "CONTRIBUTING.md", "LICENSE"):
         shutil.copy(ROOT / name, top)
     shutil.copytree(ROOT / "docs", top / "docs")
 

@@ -6,6 +6,11 @@ if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
   add_test(NAME packaging.ArchiveRunsUnpacked
            COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/unpacked.py ${CMAKE_SOURCE_DIR} ${CMAKE_BINARY_DIR})
   set_tests_properties(packaging.ArchiveRunsUnpacked PROPERTIES LABELS cluster)
+  # An archive that is made on Debian 13 needs a newer glibc.
+  if(CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+    add_test(NAME packaging.ArchiveMovesAChunkWithGlibc234 COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/old_glibc.sh ${CMAKE_BINARY_DIR})
+    set_tests_properties(packaging.ArchiveMovesAChunkWithGlibc234 PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
+  endif()
 endif()
 add_test(NAME packaging.FetchContentAddsOnlyTheClient
          COMMAND /usr/bin/python3 ${CMAKE_CURRENT_SOURCE_DIR}/fetched.py ${CMAKE_SOURCE_DIR})

@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Makes the archive, and uses it unpacked. Its programs may load nothing of this system but the C library.
+"""Makes the archive, and uses it unpacked. Its programs may load nothing of this system but glibc and libgcc_s.
 
 usage: unpacked.py SOURCE BUILD
 """
 import json
 import os
+import platform
 import re
 import subprocess
 import sys
@@ -15,7 +16,9 @@ SOURCE, BUILD = sys.argv[1:3]
 
 with tempfile.TemporaryDirectory(prefix="terrane unpacked ") as directory:
     work = Path(directory)
-    subprocess.run([f"{SOURCE}/packaging/archive.py", BUILD, "1.2.3", work], check=True)
+    said = subprocess.check_output([f"{SOURCE}/packaging/archive.py", BUILD, "1.2.3", work], text=True)
+    if platform.freedesktop_os_release().get("VERSION_CODENAME") == "bookworm":
+        assert "it needs glibc 2.34 or newer" in said, said
     archive, = work.glob("terrane-1.2.3-linux-*.tar.gz")
     subprocess.run(["tar", "-xzf", archive, "-C", work], check=True)
     top = work / archive.name.removesuffix(".tar.gz")
@@ -39,6 +42,7 @@ with tempfile.TemporaryDirectory(prefix="terrane unpacked ") as directory:
 
     loaded = {Path(path) for log in work.glob("loaded.*") for path in re.findall(r"calling init: (.+)", log.read_text())}
     assert {path.name for path in loaded} > {*optional, "libjemalloc.so.2"}, loaded
-    foreign = [path for path in loaded if top not in path.parents and not re.match(r"ld-|lib(c|m|dl|rt|pthread|resolv)\.so", path.name)]
+    foreign = [path for path in loaded
+               if top not in path.parents and not re.match(r"ld-|lib(c|m|dl|rt|pthread|resolv|gcc_s)\.so", path.name)]
     assert not foreign, f"these come from the system: {foreign}"
     assert (top / "licenses/libjemalloc2").is_file()
