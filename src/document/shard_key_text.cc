@@ -1,6 +1,7 @@
 #include "document/shard_key_text.h"
 
 #include <algorithm>
+#include <optional>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
@@ -31,6 +32,18 @@ absl::StatusOr<std::string> ReadHash(const ShardKeyPattern& pattern, std::string
   return BytesOfHex(padded);
 }
 
+// The key that a bound follows directly (PrefixEnd), as those of a search do. nullopt: the bound is a key itself.
+std::optional<std::string> KeyJustBefore(const ShardKeyPattern& pattern, std::string bound) {
+  constexpr int kMostCarries = 8;
+  if (bound.empty() || bound.back() == 0 || pattern.hashed() || pattern.DescribeKey(bound).starts_with('{'))
+    return std::nullopt;
+  --bound.back();
+  for (int carries = 0; carries <= kMostCarries; ++carries, bound += '\xFF') {
+    if (std::string text = pattern.DescribeKey(bound); text.starts_with('{')) return text;
+  }
+  return std::nullopt;
+}
+
 }  // namespace
 
 std::string KeyText(const ShardKeyPattern& pattern, std::string_view encoded) {
@@ -42,7 +55,11 @@ std::string KeyText(const ShardKeyPattern& pattern, std::string_view encoded) {
 }
 
 std::string RangeText(const ShardKeyPattern& pattern, const KeyRange& range) {
-  return StrCat("[", KeyText(pattern, range.min), ", ", range.max ? KeyText(pattern, *range.max) : "+inf", ")");
+  const std::optional<std::string> excluded = KeyJustBefore(pattern, range.min);
+  const std::string from = excluded ? "(" + *excluded : "[" + KeyText(pattern, range.min);
+  if (!range.max) return from + ", +inf)";
+  const std::optional<std::string> last = KeyJustBefore(pattern, *range.max);
+  return StrCat(from, ", ", last ? *last + "]" : KeyText(pattern, *range.max) + ")");
 }
 
 absl::StatusOr<std::string> ReadKeyText(const ShardKeyPattern& pattern, std::string_view text) {

@@ -5,6 +5,7 @@
 
 #include "common/status.h"
 #include "document/extended_json.h"
+#include "document/key_encoding.h"
 
 namespace terrane::document::shard_key_text_test {
 namespace {
@@ -37,6 +38,15 @@ TEST(ShardKeyTextTest, WritesRangesWithTheirKeys) {
   EXPECT_EQ(RangeText(plain, {.min = "", .max = *ReadKeyText(plain, R"({"k": 10})")}), R"([-inf, {"k": 10}))");
   EXPECT_EQ(RangeText(ShardKeyPattern(), {.min = std::string("\x40\0\0\0\0\0\0\0", 8), .max = std::nullopt}),
             "[hash:4, +inf)");
+}
+
+TEST(ShardKeyTextTest, WritesTheBoundsOfASearchAsKeys) {
+  const ShardKeyPattern plain = Pattern(R"({"k": 1})");
+  for (const char* text : {R"({"k": "t-40"})", R"({"k": 10})", R"({"k": 255})", R"({"k": -1})"}) {
+    const std::string key = *ReadKeyText(plain, text);
+    EXPECT_EQ(RangeText(plain, {.min = key, .max = PrefixEnd(key)}), StrCat("[", text, ", ", text, "]"));
+    EXPECT_EQ(RangeText(plain, {.min = *PrefixEnd(key), .max = std::nullopt}), StrCat("(", text, ", +inf)"));
+  }
 }
 
 TEST(ShardKeyTextTest, ReadsTheKeyOfADocument) {
