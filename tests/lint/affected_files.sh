@@ -44,6 +44,7 @@ expect NamesNewFile 'touch src/b/new.cc' "$b"
 expect FollowsIncludes 'echo >>src/a/low.h' "$a"
 expect FollowsIncludesOfRemovedHeader 'rm src/a/low.h' "$a"
 expect FollowsImportsOfProtos 'echo >>proto/base.proto' "$c"
+expect NamesNothingAfterCommentInProto "sed -i 's|\$|  // why|' proto/api.proto" ''
 expect NamesUnitOfHeaderThatIsNoLongerExempt 'headers=low.h' "$a"
 expect NamesAllWithOtherFlags 'flags=-DOTHER' "$a $b $c"
 expect NamesAllWithOtherChecks 'echo >>.clang-tidy' "$a $b $c"

@@ -20,6 +20,11 @@ def included_by(root: Path, file: Path) -> set[Path]:
     return {(folder / name).resolve() for name in names for folder in folders if (folder / name).is_file()}
 
 
+def content_of(file: Path) -> bytes:
+    """The comments of a proto change no generated code."""
+    return re.sub(rb'(?m)^([^"\n]*?)[ ]*//.*$', rb"\1", file.read_bytes()) if file.suffix == ".proto" else file.read_bytes()
+
+
 def hash_of(root: Path, files: Iterable[Path], command: Sequence[str], checks: str, header_filter: str) -> str:
     waiting = list(files)
     read = set(waiting)
@@ -30,6 +35,6 @@ def hash_of(root: Path, files: Iterable[Path], command: Sequence[str], checks: s
     flags = sorted({word.replace(str(root), "") for word in command if RELEVANT_FLAG.match(word)})
     digest = hashlib.sha256(repr((checks, flags)).encode())
     for file in sorted(read):
-        name, content = os.path.relpath(file, root), file.read_bytes()
+        name, content = os.path.relpath(file, root), content_of(file)
         digest.update(repr((name, len(content), bool(re.search(header_filter, name)))).encode() + content)
     return digest.hexdigest()[:20]
