@@ -22,7 +22,7 @@ constexpr RefusedCommands kRefusedCommands[] = {
      "Terrane has no encrypted fields; encrypt values in the application, or encrypt the disks"},
     {"analyze", "plans are chosen by trials, and need no statistics; see them with explain"},
     {"planCacheSetFilter", "give the query a hint, or hide an index with collMod"},
-    {"setQuerySettings removeQuerySettings", "give the query a hint, or reject it with `terrane queries block`"},
+    {"setQuerySettings removeQuerySettings", "give the query a hint, or reject it with `terrane queries --block`"},
     {"configureQueryAnalyzer", "queries are always counted; use analyzeShardKey or `terrane queries`"},
     {"setProfilingFilterGlobally startRecordingTraffic stopRecordingTraffic", "use profile or `terrane queries`"},
     {"setIndexCommitQuorum", "index builds have no quorum of their own; follow them with `terrane index list`"},

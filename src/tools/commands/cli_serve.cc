@@ -31,7 +31,7 @@ absl::StatusOr<int> Serve(Cli& cli, const ServeOptions&) {
 }  // namespace
 
 void AddServeCommand(Command& root, Cli& cli) {
-  // terrane-node reads the options and has a help text of its own. These are for the completion of shells.
+  // terrane-node reads the options. These are for the help text and the completion of shells.
   auto options = std::make_shared<ServeOptions>();
   Command& command =
       AddCommand(root, cli, "serve", "Run a database on this machine, or add this machine to one", options, Serve)
@@ -45,7 +45,7 @@ void AddServeCommand(Command& root, Cli& cli) {
   command.Add("--shard", &options->shard, "The shard of which to hold a replica");
   command.Add("--replace", &options->replace, "A node that is gone for good, whose place this one takes");
   command.Add("--background", &options->background, "Return when the node serves");
-  command.Add("--config", &options->config, "File with these and all other settings");
+  command.Add("--config", &options->config, "File with these and all other settings, which terrane-node --help lists");
 }
 
 }  // namespace terrane::tools

@@ -92,10 +92,10 @@ void AddBalancerSetCommand(Command& group, Cli& cli) {
   Command& command = AddCommand(group, cli, "set", "Set what it may do with one collection", options, SetBalancing);
   command.Example("terrane balancer set app.users --spread off");
   command.Add("collection", &options->name, kCollectionHelp).Required();
-  command.Add("--enabled", &options->enabled, "With off, its chunks move only by hand or for a drain")
+  command.Add("--enabled", &options->enabled, "on or off; off: its chunks move only by hand or for a drain")
       .OneOf({"on", "off"});
-  command.Add("--spread", &options->spread, "Whether it may spread the collection").OneOf({"on", "off"});
-  command.Add("--merge", &options->merge, "Whether it may merge small chunks").OneOf({"on", "off"});
+  command.Add("--spread", &options->spread, "on or off: whether it may spread it").OneOf({"on", "off"});
+  command.Add("--merge", &options->merge, "on or off: whether it may merge small chunks").OneOf({"on", "off"});
   command.Add("--chunk-mb", &options->chunk_mb, 0, "Larger chunks are split; 0: as the setting balancer.chunk_mb");
 }
 
