@@ -34,8 +34,9 @@ if(TERRANE_MOLD)
   add_link_options(-fuse-ld=mold)
 endif()
 
+include(cmake/Processor.cmake)
 add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -fdiagnostics-color=auto
-                    -ffile-prefix-map=${CMAKE_SOURCE_DIR}=.)
+                    -ffile-prefix-map=${CMAKE_SOURCE_DIR}=. ${TERRANE_PROCESSOR_OPTIONS})
 if(TERRANE_WERROR)
   add_compile_options(-Werror)
 endif()

@@ -11,6 +11,7 @@ pkg_check_modules(BSON REQUIRED IMPORTED_TARGET libbson-1.0)
 pkg_check_modules(XXHASH REQUIRED IMPORTED_TARGET libxxhash)
 find_path(RAPIDJSON_INCLUDE rapidjson/reader.h REQUIRED)
 include(${CMAKE_CURRENT_LIST_DIR}/ClientParts.cmake)
+include(${CMAKE_CURRENT_LIST_DIR}/Processor.cmake)
 include(${CMAKE_CURRENT_LIST_DIR}/Protos.cmake)
 
 list(TRANSFORM TERRANE_CLIENT_PROTOS REPLACE "(.+)" "${TERRANE_PROTO_ROOT}/terrane/v1/\\1.proto" OUTPUT_VARIABLE protos)
@@ -30,7 +31,7 @@ set_target_properties(terrane_client PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE 
                                                 CXX_EXTENSIONS OFF OUTPUT_NAME terrane)
 target_compile_features(terrane_client PUBLIC cxx_std_20)
 # The application's warnings are not for this code.
-target_compile_options(terrane_client PRIVATE -w)
+target_compile_options(terrane_client PRIVATE -w ${TERRANE_PROCESSOR_OPTIONS})
 target_link_libraries(terrane_client PUBLIC ${TERRANE_CLIENT_LIBRARIES}
                                      PRIVATE PkgConfig::BSON re2::re2 PkgConfig::XXHASH)
 
