@@ -3,7 +3,7 @@
 # A failure does not stop the later runs. The last lines give the result of each.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-readonly PARTS=(sanitizers planted seeds forms soak debian lint)
+readonly PARTS=(slow sanitizers planted seeds forms soak debian arm64 lint)
 (($#)) || set -- "${PARTS[@]}"
 for part in "$@"; do
   [[ " ${PARTS[*]} " == *" $part "* ]] || { echo "--long has no part $part; it has ${PARTS[*]}" >&2; exit 2; }
@@ -19,6 +19,7 @@ run() {
 
 for part in "$@"; do
   case "$part" in
+    slow) run ./dev test -R "$(tests/build/slow_tests.sh)" ;;
     sanitizers)
       for sanitizer in asan tsan; do
         run ./dev "$sanitizer" -L '^quick$'
@@ -51,6 +52,10 @@ for part in "$@"; do
       run ./dev soak --builds 200
       ;;
     lint) run ./dev lint --all ;;
+    arm64)
+      run ./dev build
+      run tests/build/arm64.sh build/release/bin build/arm64
+      ;;
     debian)
       run tests/build/fresh_debian.sh bookworm
       run tests/build/fresh_debian.sh trixie
