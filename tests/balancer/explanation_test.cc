@@ -1,4 +1,4 @@
-// Makes the explanations of docs/operations/balancer.md. TERRANE_REWRITE_DOCS=1 writes them into the page.
+// Makes the explanations of docs/reference/balancer.md. TERRANE_REWRITE_DOCS=1 writes them into the page.
 #include "balancer/explanation.h"
 
 #include <gtest/gtest.h>
@@ -104,7 +104,7 @@ TEST(ExplanationTest, TheManualShowsWhatThePlannerSays) {
     StrAppend(&table, "| ", situation.name, " | ",
               absl::StrJoin(Explain(cluster.snapshot, cluster.policy, cluster.MakePlan(), 0), " "), " |\n");
   }
-  const std::string path = TERRANE_SOURCE_DIR "/docs/operations/balancer.md";
+  const std::string path = TERRANE_SOURCE_DIR "/docs/reference/balancer.md";
   absl::StatusOr<std::string> page = ReadWholeFile(path);
   ASSERT_TRUE(page.ok()) << page.status();
   const size_t begin = page->find(head);

@@ -46,11 +46,8 @@ def named_commits(text: str) -> list[str]:
 def check_commits(page: Path) -> None:
     if page == DOCS / "internals/data-layout.md":
         return
-    text = page.read_text()
-    if page == DOCS / "reference/performance.md":  # its method, before the first section, may name a release to compare with
-        text = text.partition("\n## ")[2]
     problems.extend(f"{page.relative_to(SOURCE)} names the commit {commit}. Only docs/internals/data-layout.md names commits"
-                    for commit in named_commits(text))
+                    for commit in named_commits(page.read_text()))
 
 
 def sources() -> list[Path]:
