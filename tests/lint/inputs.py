@@ -8,6 +8,7 @@ from pathlib import Path
 
 INCLUDE = re.compile(r'^\s*(?:#\s*include|import(?:\s+public)?)\s*["<]([^">]+)[">]', re.M)
 INCLUDE_ROOTS = ("src", "tests", "proto", "bench")
+STRING_OR_COMMENT = re.compile(rb'("[^"\n]*")| *//.*')
 # Paths and the optimizer change no finding.
 RELEVANT_FLAG = re.compile(r"-(D|U|W|std=|f(?!file-prefix-map|diagnostics))")
 
@@ -22,7 +23,7 @@ def included_by(root: Path, file: Path) -> set[Path]:
 
 def content_of(file: Path) -> bytes:
     """The comments of a proto change no generated code."""
-    return re.sub(rb'(?m)^([^"\n]*?)[ ]*//.*$', rb"\1", file.read_bytes()) if file.suffix == ".proto" else file.read_bytes()
+    return STRING_OR_COMMENT.sub(rb"\1", file.read_bytes()) if file.suffix == ".proto" else file.read_bytes()
 
 
 def hash_of(root: Path, files: Iterable[Path], command: Sequence[str], checks: str, header_filter: str) -> str:
