@@ -19,7 +19,10 @@ run() {
 
 for part in "$@"; do
   case "$part" in
-    slow) run ./dev test -R "$(tests/build/slow_tests.sh)" ;;
+    slow)
+      run ./dev build all  # only a built program tells the names of tests with parameters
+      run ./dev test -R "$(tests/build/slow_tests.sh)"
+      ;;
     sanitizers)
       for sanitizer in asan tsan; do
         run ./dev "$sanitizer" -L '^quick$'
