@@ -172,6 +172,13 @@ class Follow(CutoverCase):
         self.await_no_problems()
         self.assertEqual(repr(list(self.db.t.find())), repr(list(self.rows_of("t").values())))
 
+    def test_rerun_copies_an_index_that_was_made_while_the_tool_ran(self) -> None:
+        self.follow_simple_table()
+        self.sql("CREATE INDEX by_n ON t (n)")
+        self.await_equal()
+        self.cutover("rerun")
+        wait_for(lambda: "n_1" in self.db.t.index_information(), "the new index")
+
     def test_compare_finds_changes_without_log_and_rerun_repairs_them(self) -> None:
         self.follow_simple_table()
         self.sql("SET sql_log_bin = 0", "UPDATE t SET n = 7 WHERE id = 1", "UPDATE t SET id = 3 WHERE id = 2", "SET sql_log_bin = 1")

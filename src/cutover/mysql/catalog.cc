@@ -113,7 +113,18 @@ absl::StatusOr<relational::Model> LoadModel(Connection& mysql, const relational:
 
 absl::Status CheckModel(Connection& mysql, const relational::Mapping& mapping, const relational::Model& model) {
   TERRANE_ASSIGN_OR_RETURN(const relational::Model now, LoadModel(mysql, mapping, /*cascades=*/true));
-  return now.Description() == model.Description() ? absl::OkStatus() : Aborted("the definition of a table has changed");
+  const auto indexes_of = [](const relational::Model& one) {
+    std::string text;
+    for (const auto& [name, table] : one.tables) {
+      for (const relational::TableIndex& index : table.indexes) {
+        StrAppend(&text, name.Quoted(), index.unique ? "u" : "", index.plain ? "p" : "");
+        for (const std::string& column : index.columns) StrAppend(&text, relational::QuoteName(column));
+      }
+    }
+    return text;
+  };
+  const bool is_same = now.Description() == model.Description() && indexes_of(now) == indexes_of(model);
+  return is_same ? absl::OkStatus() : Aborted("the definition of a table has changed");
 }
 
 // information_schema of MySQL 8 may have a number that is a day old.
