@@ -28,7 +28,7 @@ mount --rbind /sys "$root/sys"
 mount --bind -o ro . "$root/terrane"
 ip link set lo up
 inside() { env -i HOME=/root PATH=/usr/bin "$(command -v chroot)" "$root" "$@" </dev/null; }
-prints() { tee /dev/stderr | grep -E "$1" >/dev/null; }
+prints() { local said; said=$(cat); echo "$said"; grep -qE "$1" <<<"$said"; }
 
 inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release -DTERRANE_WHOLE_LIBRARIES=ON \
   -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64 \
@@ -55,10 +55,10 @@ until "$terrane" shard list | grep -q '^s2 .*7421'; do
   sleep 1
 done
 
-"$terrane" chunk move shop.orders --key '{"_id": 1}' --to s2 --wait | prints '2,000 on the target, sums equal'
+"$terrane" chunk move shop.orders --key '{"_id": 1}' --to s2 --wait | prints '2000 on the target, sums equal'
 "$terrane" update shop.orders '{}' '{"$mul": {"price": {"$numberDecimal": "1.1"}}}' --multi --deadline 2m
 "$terrane" check --deadline 2m | prints 'no problem found'
-"$terrane" chunk move shop.orders --key '{"_id": 1}' --to s1 --wait | prints '2,000 on the target, sums equal'
+"$terrane" chunk move shop.orders --key '{"_id": 1}' --to s1 --wait | prints '2000 on the target, sums equal'
 "$terrane" find shop.orders '{"name": "Åsa 7"}' | prints '"8\.250"'
 "$terrane" check | prints 'no problem found'
 INSIDE

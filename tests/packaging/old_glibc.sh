@@ -19,7 +19,7 @@ mount -t proc proc "$root/proc"
 mount --rbind /dev "$root/dev"
 ip link set lo up
 terrane() { chroot "$root" /terrane/bin/terrane "$@"; }
-prints() { tee /dev/stderr | grep -E "$1" >/dev/null; }
+prints() { local said; said=$(cat); echo "$said"; grep -qE "$1" <<<"$said"; }
 
 chroot "$root" /lib64/libc.so.6 | prints 'version 2\.34'
 terrane serve --dir /tmp/1 --background
@@ -35,5 +35,5 @@ terrane check | prints 'no problem found'
 # Only some commands open these.
 chroot "$root" /lib64/ld-linux-x86-64.so.2 --library-path /terrane/lib \
   --preload 'libcurl.so.4 libmariadb.so.3 libmongoc-1.0.so.0 libpcre2-8.so.0 librdkafka.so.1' /terrane/bin/terrane --version 2>&1 |
-  tee /dev/stderr | { ! grep -E 'ERROR|not found'; }
+  { ! grep -E 'ERROR|not found'; }
 INSIDE
