@@ -174,10 +174,11 @@ class Follow(CutoverCase):
 
     def test_rerun_copies_an_index_that_was_made_while_the_tool_ran(self) -> None:
         self.follow_simple_table()
-        self.sql("CREATE INDEX by_n ON t (n)")
-        self.await_equal()
-        self.cutover("rerun")
-        wait_for(lambda: "n_1" in self.db.t.index_information(), "the new index")
+        for statement, name in (("CREATE INDEX by_n ON t (n)", "n_1"), ("ALTER TABLE t ADD INDEX (n, id)", "n_1__id_1")):
+            self.sql(statement)
+            self.await_equal()
+            self.cutover("rerun")
+            wait_for(lambda: name in self.db.t.index_information(), f"the index {name}")
 
     def test_compare_finds_changes_without_log_and_rerun_repairs_them(self) -> None:
         self.follow_simple_table()

@@ -1,6 +1,7 @@
 #include "cutover/mysql/rounds.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "cutover/mysql/catalog.h"
 
@@ -100,6 +101,7 @@ absl::StatusOr<bool> Rounds::Run() {
       }
     }
     TERRANE_RETURN_IF_ERROR(log_->CatchUp());
+    TERRANE_RETURN_IF_ERROR(CheckModelAfterRerun());
   } else {
     log_.reset();
     TERRANE_RETURN_IF_ERROR(CheckMysqlAfterSwitch());
@@ -114,6 +116,14 @@ absl::StatusOr<bool> Rounds::Run() {
     ++state_.rounds;
   }
   return is_complete;
+}
+
+// The tool ignores statements of the log that only add indexes, so the model may lack some.
+absl::Status Rounds::CheckModelAfterRerun() {
+  if (std::exchange(model_checked_for_, state_.answered) == state_.answered) return absl::OkStatus();
+  const bool builds_indexes =
+      std::ranges::any_of(state_.collections, [](const auto& entry) { return !entry.second.indexed; });
+  return builds_indexes ? CheckModel(sides_.mysql, mapping_, sides_.model) : absl::OkStatus();
 }
 
 absl::StatusOr<bool> Rounds::ReadFeed() {

@@ -35,6 +35,7 @@ class Rounds {
   void RedoAll(const std::string& why);
   absl::StatusOr<bool> ReadFeed();
   absl::Status CheckMysqlAfterSwitch();
+  absl::Status CheckModelAfterRerun();
   absl::Status RetryProblems();
   absl::Status StepPasses();
   absl::Status BuildIndexes();
@@ -53,6 +54,7 @@ class Rounds {
   std::optional<LogFollower> log_;
   FailedBuilds failed_builds_;  // by collection
   bool forgives_lost_token_;
+  int64_t model_checked_for_ = state_.answered;  // the id of a wish
   MonotonicTime next_retry_{}, next_note_{}, last_passes_ = Clock::System()->Now();
   std::map<std::string, std::string> told_passes_;  // the reason, by collection
   std::set<std::string> told_;
