@@ -5,10 +5,10 @@
 #include <mutex>
 #include <set>
 
+#include "common/periodic.h"
 #include "common/status.h"
 #include "node/address_book.h"
 #include "rpc/unary.h"
-#include "shard/periodic.h"
 #include "terrane/v1/node_links.grpc.pb.h"
 
 namespace terrane::node {
@@ -27,7 +27,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
 
   grpc::Service* service() override { return this; }
   void Start() override {
-    loop_ = std::make_unique<shard::Periodic>(kBetweenExchanges, [this] { Round(); });
+    loop_ = std::make_unique<Periodic>(kBetweenExchanges, [this] { Round(); });
   }
   void Stop() override {
     if (loop_) loop_->Stop();
@@ -137,7 +137,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
   std::vector<std::string> metadata_;  // as the service has last named them
   std::optional<MonotonicTime> confirmed_;
   size_t turn_ = 0;
-  std::unique_ptr<shard::Periodic> loop_;
+  std::unique_ptr<Periodic> loop_;
 };
 
 }  // namespace

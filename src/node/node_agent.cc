@@ -22,7 +22,7 @@ NodeAgent::NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* li
       link_(*link),
       addresses_(*addresses),
       change_roles_(std::move(change_roles)),
-      thread_([this] { Run(); }) {}
+      loop_([this] { Run(); }) {}
 
 bool NodeAgent::HasAnswer() const {
   std::lock_guard lock(mutex_);
@@ -37,29 +37,18 @@ absl::Status NodeAgent::Refusal() const {
 void NodeAgent::AnnounceStop() {
   std::lock_guard lock(mutex_);
   stops_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 void NodeAgent::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    ended_ = true;
-    wake_.notify_all();
-  }
+  loop_.BeginStop();
   link_.Cancel();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void NodeAgent::Run() {
-  std::unique_lock lock(mutex_);
-  while (!ended_ && refusal_.ok()) {
-    const bool stopped_before = stops_;
-    lock.unlock();
-    const bool urgent = Beat();
-    lock.lock();
-    wake_.wait_for(lock, urgent ? kBetweenUrgentHeartbeats : kBetweenHeartbeats,
-                   [&] { return ended_ || stops_ != stopped_before; });
-  }
+  for (std::chrono::milliseconds pause(0); loop_.Pause(pause) && Refusal().ok();)
+    pause = Beat() ? kBetweenUrgentHeartbeats : kBetweenHeartbeats;
 }
 
 bool NodeAgent::Beat() {
@@ -84,7 +73,7 @@ bool NodeAgent::Beat() {
     has_answer_ = true;
     LogWarn("node", "this node stops", {{"status", status}});
     StopSignal::RequestStop();
-  } else if (!std::exchange(has_failed_, !status.ok()) && !status.ok() && !is_too_old && !ended_) {
+  } else if (!std::exchange(has_failed_, !status.ok()) && !status.ok() && !is_too_old && !loop_.stopping()) {
     LogWarn("node", "the heartbeat has failed; trying again", {{"status", status}});
   }
   return change_.valid() || (!answer.ok() && !is_too_old);

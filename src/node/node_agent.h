@@ -1,12 +1,11 @@
 // Sends the heartbeats of a running node, and lets it follow their answers: it takes other roles, or ends.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <future>
 #include <mutex>
-#include <thread>
 
+#include "common/loop_thread.h"
 #include "node/address_exchange.h"
 #include "node/heartbeat_link.h"
 #include "node/node_file.h"
@@ -49,12 +48,10 @@ class NodeAgent {
   bool has_failed_ = false;   // the last heartbeat; it was logged
 
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
   bool has_answer_ = false;
   absl::Status refusal_;
   bool stops_ = false;
-  bool ended_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::node

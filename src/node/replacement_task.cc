@@ -15,21 +15,7 @@ constexpr std::chrono::seconds kRequestTime(5);
 }  // namespace
 
 ReplacementTask::ReplacementTask(NodeFile file, client::Options cluster, std::function<void()> done)
-    : file_(std::move(file)), cluster_(std::move(cluster)), done_(std::move(done)), thread_([this] { Run(); }) {}
-
-ReplacementTask::~ReplacementTask() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-    wake_.notify_all();
-  }
-  thread_.join();
-}
-
-bool ReplacementTask::Pause() {
-  std::unique_lock lock(mutex_);
-  return !wake_.wait_for(lock, kBetweenSteps, [this] { return stopping_; });
-}
+    : file_(std::move(file)), cluster_(std::move(cluster)), done_(std::move(done)), loop_([this] { Run(); }) {}
 
 void ReplacementTask::Run() {
   std::string told;
@@ -43,7 +29,7 @@ void ReplacementTask::Run() {
       LogInfo("node", "has not taken the place of the other node yet; trying again", {{"why", why}});
       told = std::move(why);
     }
-  } while (Pause());
+  } while (loop_.Sleep(kBetweenSteps));
 }
 
 absl::Status ReplacementTask::Step() {

@@ -12,23 +12,13 @@ constexpr std::chrono::milliseconds kGaugeInterval{200};
 DiskGauge::DiskGauge(FileSystem* file_system, std::filesystem::path directory, uint64_t reserve_bytes)
     : file_system_(file_system), directory_(std::move(directory)), reserve_bytes_(reserve_bytes) {
   Measure();
-  thread_ = std::thread([this] {
-    std::unique_lock lock(mutex_);
-    while (!wake_.wait_for(lock, kGaugeInterval, [this] { return stop_; })) {
-      lock.unlock();
-      Measure();
-      lock.lock();
-    }
+  loop_.Start([this] {
+    while (loop_.Sleep(kGaugeInterval)) Measure();
   });
 }
 
 void DiskGauge::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void DiskGauge::Measure() {

@@ -2,12 +2,11 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <filesystem>
 #include <mutex>
 #include <optional>
-#include <thread>
 
+#include "common/loop_thread.h"
 #include "replication/file_system.h"
 
 namespace terrane::replication {
@@ -35,10 +34,8 @@ class DiskGauge {
   const std::filesystem::path directory_;
   const uint64_t reserve_bytes_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
   std::optional<DiskSpace> space_;
-  bool stop_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::replication

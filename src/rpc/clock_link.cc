@@ -33,16 +33,12 @@ ClockLink::ClockLink(Options options)
       machine_(KernelWord("random/boot_id")),
       process_(StrCat(KernelWord("hostname"), " ", options_.endpoint)),
       client_(options_.pool, {}),
-      thread_([this] { Run(); }) {}
+      loop_([this] { Run(); }) {}
 
 void ClockLink::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
+  loop_.BeginStop();
   client_.Cancel();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void ClockLink::Run() {
@@ -54,9 +50,7 @@ void ClockLink::Run() {
       const milliseconds pause = Compare();
       due = clock_.Now() + pause;
     }
-    std::unique_lock lock(mutex_);
-    const auto pause = std::min<MonotonicTime>(kBetweenClockLooks, due - clock_.Now());
-    if (wake_.wait_for(lock, pause, [this] { return stopping_; })) return;
+    if (!loop_.Sleep(std::min<MonotonicTime>(kBetweenClockLooks, due - clock_.Now()))) return;
   }
 }
 

@@ -3,16 +3,14 @@
 // Each process has one link, which also writes the metrics of its clock. Includes gRPC, so include it in .cc files only.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "common/cluster_clock.h"
 #include "common/hybrid_clock.h"
+#include "common/loop_thread.h"
 #include "common/metrics.h"
 #include "rpc/leader_client.h"
 #include "terrane/v1/metadata.pb.h"
@@ -71,11 +69,8 @@ class ClockLink {
   bool was_suspect_ = false;
   bool was_ahead_ = false;
 
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;
   const metrics::Source metrics_{[this](metrics::Page* page) { WriteMetrics(page); }};
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::rpc

@@ -13,7 +13,9 @@ constexpr char kBlockOfShard[] = "command._shardsvrSetUserWriteBlockMode";
 }  // namespace
 
 DeadlockWatch::DeadlockWatch(Deployment mongodb)
-    : mongodb_(mongodb), repeater_(kBetweenLooksAtLocks, [this] { Look().IgnoreError(); }) {}
+    : mongodb_(mongodb),
+      looks_(
+          kBetweenLooksAtLocks, [this] { Look().IgnoreError(); }, Periodic::First::kAfterPause) {}
 
 absl::Status DeadlockWatch::Look() {
   using document::ArrayBuilder;

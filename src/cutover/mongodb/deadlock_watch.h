@@ -3,8 +3,8 @@
 // such a wait with killOp. The commits then pass, and the config server tries again at once.
 #pragma once
 
+#include "common/periodic.h"
 #include "cutover/mongodb/deployment.h"
-#include "cutover/repeater.h"
 
 namespace terrane::cutover::mongodb {
 
@@ -19,7 +19,7 @@ class DeadlockWatch {
   const Deployment mongodb_;
   // For a wait that has no visible cause. It doubles, so that long transactions cannot keep the block out for ever.
   std::chrono::microseconds patience_ = std::chrono::milliseconds(500);
-  Repeater repeater_;
+  Periodic looks_;
 };
 
 }  // namespace terrane::cutover::mongodb

@@ -10,7 +10,9 @@ constexpr int kSilentLooksAtADeadTool = 60;
 
 // The session meets the same errors.
 Lease::Lease(RecordStore store, int64_t tool) : store_(std::move(store)), tool_(tool) {
-  heartbeats_.emplace(kBetweenHeartbeats, [this] { store_.SendHeartbeat(tool_, /*ends=*/false).IgnoreError(); });
+  heartbeats_.emplace(
+      kBetweenHeartbeats, [this] { store_.SendHeartbeat(tool_, /*ends=*/false).IgnoreError(); },
+      Periodic::First::kAfterPause);
 }
 
 Lease::~Lease() {

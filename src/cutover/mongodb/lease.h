@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "common/clock.h"
+#include "common/periodic.h"
 #include "cutover/record.h"
-#include "cutover/repeater.h"
 
 namespace terrane::cutover::mongodb {
 
@@ -22,7 +22,7 @@ class Lease {
  private:
   RecordStore store_;
   const int64_t tool_;
-  std::optional<Repeater> heartbeats_;
+  std::optional<Periodic> heartbeats_;
 };
 
 // Not thread-safe.

@@ -73,25 +73,16 @@ std::chrono::milliseconds PauseAfterSweep(int64_t seen, int64_t found, std::chro
 }
 
 void GlobalIndexLoop::Lead(bool leads) {
-  const std::lock_guard lock(mutex_);
   leads_ = leads;
-  changed_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 void GlobalIndexLoop::Changed() {
-  const std::lock_guard lock(mutex_);
-  changed_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 void GlobalIndexLoop::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void GlobalIndexLoop::Run() {
@@ -99,15 +90,8 @@ void GlobalIndexLoop::Run() {
   constexpr std::chrono::milliseconds kPauseInBuild(200);
   constexpr std::chrono::milliseconds kIdlePause(5000);
   std::chrono::milliseconds pause = kShortestPause;
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    pause = std::exchange(changed_, false) ? kShortestPause : std::min(pause * 3 / 2, kPauseInBuild);
-    const bool leads = leads_;
-    lock.unlock();
-    const bool builds = leads && Round();
-    lock.lock();
-    wake_.wait_for(lock, builds ? pause : kIdlePause, [this] { return stopping_ || changed_; });
-  }
+  for (bool builds = false; loop_.Pause(builds ? pause : kIdlePause); builds = leads_ && Round())
+    pause = loop_.was_poked() ? kShortestPause : std::min(pause * 3 / 2, kPauseInBuild);
 }
 
 bool GlobalIndexLoop::Round() {

@@ -2,12 +2,11 @@
 // Runs on the leader. Each step follows from the stored state, so a new leader continues where the last one was.
 #pragma once
 
-#include <condition_variable>
+#include <atomic>
 #include <map>
-#include <mutex>
 #include <set>
-#include <thread>
 
+#include "common/loop_thread.h"
 #include "common/status.h"
 #include "metadata/catalog/entry_passes.h"
 
@@ -29,7 +28,7 @@ std::chrono::milliseconds PauseAfterSweep(int64_t seen, int64_t found, std::chro
 class GlobalIndexLoop {
  public:
   GlobalIndexLoop(Node* node, const IndexBackend* indexes)
-      : node_(*node), indexes_(*indexes), thread_([this] { Run(); }) {}
+      : node_(*node), indexes_(*indexes), loop_([this] { Run(); }) {}
   ~GlobalIndexLoop() { Stop(); }
 
   void Lead(bool leads);
@@ -56,12 +55,8 @@ class GlobalIndexLoop {
   // Only the thread uses these two. A wait ends with the first round that does not ask for it.
   std::map<std::string, MonotonicTime> waits_;
   std::map<std::string, MonotonicTime> earlier_waits_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool leads_ = false;
-  bool changed_ = false;
-  bool stopping_ = false;
-  std::thread thread_;
+  std::atomic<bool> leads_ = false;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::metadata

@@ -22,24 +22,17 @@ health::GroupViews ViewsOfMetadata(const Node& node) {
 }
 
 void HealthWatch::Start() {
-  thread_ = std::thread([this] {
-    std::unique_lock lock(mutex_);
-    while (!wake_.wait_for(lock, std::chrono::seconds(1), [this] { return stop_; })) {
-      lock.unlock();
+  loop_.Start([this] {
+    while (loop_.Sleep(std::chrono::seconds(1))) {
       const std::vector<health::Ailment> present = Look();
-      lock.lock();
+      const std::lock_guard lock(mutex_);
       history_.Observe(present, node_.clock()->Now());
     }
   });
 }
 
 void HealthWatch::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stop_ = true;
-  }
-  wake_.notify_one();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void HealthWatch::Report(const std::vector<health::Ailment>& present, v1::StatusResponse* status) const {

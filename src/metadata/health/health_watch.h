@@ -1,11 +1,10 @@
 // Looks at all replicas once a second while this node leads, so that `status` can tell lasting ailments from brief ones.
 #pragma once
 
-#include <condition_variable>
 #include <mutex>
-#include <thread>
 #include <vector>
 
+#include "common/loop_thread.h"
 #include "health/ailments.h"
 #include "health/replica_views.h"
 
@@ -36,10 +35,8 @@ class HealthWatch {
 
   const Node& node_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
   health::AilmentHistory history_;
-  bool stop_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::metadata

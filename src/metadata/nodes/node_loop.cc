@@ -23,25 +23,21 @@ constexpr int kMostBounces = 8;  // each doubles that rest
 }  // namespace
 
 void NodeLoop::Start() {
-  thread_ = std::thread([this] { Run(); });
+  loop_.Start([this] { Run(); });
 }
 
 void NodeLoop::BeginStop() {
   replicas_.Cancel();
-  std::lock_guard lock(mutex_);
-  stopping_ = true;
-  wake_.notify_all();
+  loop_.BeginStop();
 }
 
 void NodeLoop::Stop() {
   BeginStop();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void NodeLoop::Poke() {
-  std::lock_guard lock(mutex_);
-  poked_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 std::vector<std::string> NodeLoop::Waits() const {
@@ -55,14 +51,8 @@ bool NodeLoop::MayGiveRole(const std::string& id, MonotonicTime since) const {
 }
 
 void NodeLoop::Run() {
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    poked_ = false;
-    lock.unlock();
-    const bool has_worked = Round();
-    lock.lock();
-    if (!has_worked) wake_.wait_for(lock, kBetweenNodeRounds, [this] { return stopping_ || poked_; });
-  }
+  for (bool has_worked = true; loop_.Pause(has_worked ? std::chrono::milliseconds(0) : kBetweenNodeRounds);)
+    has_worked = Round();
 }
 
 void NodeLoop::Remember(const NodeSurvey& survey, uint64_t configuration, node_planner::Group* group) {
@@ -146,17 +136,15 @@ bool NodeLoop::Round() {
     LogInfo("nodes", done.ok() ? "has carried out a step" : "could not carry out a step",
             {{"step", step.text}, {"status", done}});
     has_worked = has_worked || done.ok();
+    if (loop_.stopping()) return false;
     std::lock_guard lock(mutex_);
-    if (stopping_) return false;
     if (!step.HasGroup()) continue;
     Memory& memory = groups_[survey.snapshot.groups[step.group].shard];
     const bool moves_leader = step.kind == node_planner::Step::Kind::kMoveLeader;
     if (!done.ok() || moves_leader) memory.busy_until = node_.clock()->Now() + kPauseOfAGroup;
     if (moves_leader) memory.chosen_leader = step.replica;
   }
-  std::unique_lock lock(mutex_);
-  wake_.wait_for(lock, std::min<std::chrono::nanoseconds>(kPauseForEachNodePlan * took, kLifeOfANodePlan),
-                 [this] { return stopping_; });
+  loop_.Sleep(std::min<std::chrono::nanoseconds>(kPauseForEachNodePlan * took, kLifeOfANodePlan));
   return has_worked;
 }
 

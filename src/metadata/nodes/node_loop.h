@@ -2,15 +2,14 @@
 // plan. It keeps nothing that a new leader would need.
 #pragma once
 
-#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
+#include "common/loop_thread.h"
 #include "metadata/nodes/node_survey.h"
 #include "metadata/placement/survey.h"
 #include "metadata/replica_frontend.h"
@@ -69,16 +68,13 @@ class NodeLoop {
   ReplicaFrontend replicas_;
 
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;
-  bool poked_ = false;
   Term term_;                             // to which the next values belong
   std::map<std::string, Memory> groups_;  // by shard; "": the metadata service
   std::vector<std::string> waits_;
   std::set<std::string> chosen_;
   MonotonicTime planned_at_{0};
   std::optional<MonotonicTime> paused_at_;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::metadata

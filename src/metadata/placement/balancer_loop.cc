@@ -58,25 +58,20 @@ struct BalancerLoop::Running {
 };
 
 void BalancerLoop::Start() {
-  thread_ = std::thread([this] { Run(); });
+  loop_.Start([this] { Run(); });
 }
 
 void BalancerLoop::BeginStop() {
-  std::lock_guard lock(mutex_);
-  stopping_ = true;
-  wake_.notify_all();
+  loop_.BeginStop();
 }
 
 void BalancerLoop::Stop() {
-  BeginStop();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
   splitters_.Stop();
 }
 
 void BalancerLoop::Poke() {
-  std::lock_guard lock(mutex_);
-  poked_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 std::vector<std::string> BalancerLoop::Warnings() const {
@@ -85,19 +80,14 @@ std::vector<std::string> BalancerLoop::Warnings() const {
 }
 
 void BalancerLoop::Run() {
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    poked_ = false;
-    lock.unlock();
+  using std::chrono::steady_clock;
+  for (auto next = steady_clock::now(); loop_.Pause(next - steady_clock::now());) {
     const std::chrono::nanoseconds began = TimeOfThisThread();
-    auto next = std::chrono::steady_clock::now();
+    next = steady_clock::now();
     const bool busy = Round();
-    const std::chrono::nanoseconds took = TimeOfThisThread() - began;
-    lock.lock();
-    next += kPauseForEachRound * took;
-    wake_.wait_until(lock, next, [this] { return stopping_; });
+    next += kPauseForEachRound * (TimeOfThisThread() - began);
+    loop_.Sleep(next - steady_clock::now());
     next += busy ? kBetweenBusyRounds : kBetweenIdleRounds;
-    wake_.wait_until(lock, next, [this] { return stopping_ || poked_; });
   }
 }
 
@@ -165,8 +155,7 @@ bool BalancerLoop::FollowPlan(const Survey& survey, std::vector<Step> steps, con
   while (BeginSteps(survey, &steps, &running)) {
     if (steps.empty() || node_.clock()->Now() >= outdated || !AwaitTurn(&running)) return true;
     if (node_.Read([&](const State& state) { return state.settings() != settings; })) return true;
-    std::lock_guard lock(mutex_);
-    if (stopping_ || poked_) return true;
+    if (loop_.IsCalled()) return true;
   }
   return false;
 }
@@ -300,8 +289,7 @@ void BalancerLoop::BeginSplit(const Survey& survey, const Step& step) {
       surveyor_.NoteIndivisible({chunk.collection_id(), chunk.range().min()});
     std::lock_guard done(mutex_);
     splitting_.erase(chunk.shard());
-    poked_ = poked_ || split.ok();
-    wake_.notify_all();
+    if (split.ok()) loop_.Poke();
   });
   if (posted) splitting_.insert(chunk->shard());
 }

@@ -2,16 +2,15 @@
 // the plan. It keeps nothing that a new leader would need: drains and moves are in the state, the rest is measured again.
 #pragma once
 
-#include <condition_variable>
 #include <map>
 #include <mutex>
 #include <set>
 #include <string>
-#include <thread>
 #include <vector>
 
 #include "common/executor.h"
 #include "common/ids.h"
+#include "common/loop_thread.h"
 #include "metadata/placement/survey.h"
 
 namespace terrane::metadata {
@@ -70,13 +69,10 @@ class BalancerLoop {
   MonotonicTime next_fold_look_{0};
 
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;
-  bool poked_ = false;
   std::set<std::string> splitting_;  // shards; each does one split at a time
   std::vector<std::string> warnings_;
   Executor splitters_;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::metadata

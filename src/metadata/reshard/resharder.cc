@@ -32,15 +32,12 @@ struct Resharder::Pause {
 void Resharder::Lead(std::optional<Term> term) {
   std::lock_guard lock(mutex_);
   term_ = term;
-  changed_ = true;
   waiting_.clear();
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 void Resharder::Changed() {
-  std::lock_guard lock(mutex_);
-  changed_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 std::string Resharder::Waiting(uint64_t id) const {
@@ -49,25 +46,16 @@ std::string Resharder::Waiting(uint64_t id) const {
 }
 
 void Resharder::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-    wake_.notify_all();
-  }
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void Resharder::Run() {
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    changed_ = false;
-    Pause pause{kWithoutResharding};
-    if (const std::optional<Term> term = term_) {
-      lock.unlock();
-      pause = RunSteps(*term);
-      lock.lock();
-    }
-    wake_.wait_for(lock, pause.length, [&] { return stopping_ || (changed_ && pause.ends_with_change); });
+  for (Pause pause{kWithoutResharding};
+       pause.ends_with_change ? loop_.Pause(pause.length) : loop_.Sleep(pause.length);) {
+    std::unique_lock lock(mutex_);
+    const std::optional<Term> term = term_;
+    lock.unlock();
+    pause = term ? RunSteps(*term) : Pause{kWithoutResharding};
   }
 }
 
@@ -83,7 +71,7 @@ Resharder::Pause Resharder::RunSteps(Term term) {
   for (const uint32_t collection : collections) {
     ReshardCalls calls(&node_, term, &memory_, [this, term] {
       std::lock_guard lock(mutex_);
-      return stopping_ || term_ != term;
+      return loop_.stopping() || term_ != term;
     });
     const ReshardOutcome outcome = RunReshardStage(&calls, CollectionId(collection));
     if (outcome.id == 0) continue;

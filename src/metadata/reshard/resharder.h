@@ -2,13 +2,12 @@
 // record, so a new leader continues where the last one was.
 #pragma once
 
-#include <condition_variable>
 #include <mutex>
 #include <optional>
 #include <string>
-#include <thread>
 
 #include "common/ids.h"
+#include "common/loop_thread.h"
 
 namespace terrane::metadata {
 
@@ -23,7 +22,7 @@ struct ReshardMemory {
 // Thread-safe. Only Stop blocks. `node` must outlive this object.
 class Resharder {
  public:
-  explicit Resharder(Node* node) : node_(*node), thread_([this] { Run(); }) {}
+  explicit Resharder(Node* node) : node_(*node), loop_([this] { Run(); }) {}
   ~Resharder() { Stop(); }
 
   // nullopt: this node no longer leads.
@@ -41,14 +40,11 @@ class Resharder {
 
   Node& node_;
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
   std::optional<Term> term_;
-  bool changed_ = false;
-  bool stopping_ = false;
   uint64_t waiting_id_ = 0;
   std::string waiting_;
   ReshardMemory memory_;  // only the thread uses it
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::metadata

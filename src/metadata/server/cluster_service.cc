@@ -16,6 +16,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/collection_list.h"
 #include "metadata/catalog/index_frontend.h"
+#include "metadata/catalog/library_upgrade.h"
 #include "metadata/catalog/options_frontend.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/compact_frontend.h"
@@ -167,10 +168,11 @@ class CollectionsService final : public v1::Collections::CallbackService {
 
 class ClusterRpc final : public v1::Cluster::CallbackService {
  public:
-  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, const NodeLoop* nodes, rpc::ChannelPool* pool,
-             Executor* executor, Executor* slow)
+  ClusterRpc(Node* node, ChunkFrontend* chunks, BalancerLoop* balancer, const NodeLoop* nodes,
+             const IndexBackend* indexes, rpc::ChannelPool* pool, Executor* executor, Executor* slow)
       : node_(*node),
         pool_(pool),
+        indexes_(*indexes),
         chunks_(*chunks),
         balancer_(*balancer),
         nodes_(*nodes),
@@ -282,6 +284,14 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       return Fill(metadata::FinishUpgrade(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
+  grpc::ServerUnaryReactor* UpgradeLibraries(grpc::CallbackServerContext* context,
+                                             const v1::UpgradeLibrariesRequest* request,
+                                             v1::UpgradeLibrariesResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return Fill(metadata::UpgradeLibraries(node_, indexes_, pool_, *request, call.DeadlineOr(kDefaultDeadline)),
+                  response);
+    });
+  }
 
   grpc::ServerWriteReactor<v1::CheckEvent>* Check(grpc::CallbackServerContext* context,
                                                   const v1::CheckRequest* request) override {
@@ -387,6 +397,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
 
   Node& node_;
   rpc::ChannelPool* const pool_;
+  const IndexBackend& indexes_;
   ChunkFrontend& chunks_;
   BalancerLoop& balancer_;
   const NodeLoop& nodes_;
@@ -411,7 +422,7 @@ class ClusterService::Impl {
         surveyor_(node, &chunks_, [this](const std::string& name) { return workload_.QueriesOf(name); }),
         balancer_(node, &chunks_, &surveyor_),
         node_loop_(node, &surveyor_, pool),
-        cluster_(node, &chunks_, &balancer_, &node_loop_, pool, &executor_, &slow_),
+        cluster_(node, &chunks_, &balancer_, &node_loop_, &backend->indexes(), pool, &executor_, &slow_),
         placement_(MakePlacementService(node, &chunks_, &surveyor_, &balancer_, &executor_)),
         users_(MakeUserService(node, &executor_)),
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),

@@ -11,17 +11,12 @@ EntryWorker::EntryWorker(rpc::LeaderClient* metadata, const StatementEnvironment
     : metadata_(*metadata),
       environment_(*environment),
       last_(environment->calls->table->Get()),
-      thread_([this] { Run(); }) {
+      loop_([this] { Run(); }) {
   environment->calls->table->AddListener([this](const auto& map) { NoteRoutes(map); });
 }
 
 void EntryWorker::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void EntryWorker::NoteRoutes(const std::shared_ptr<const routing::ChunkMap>& map) {
@@ -32,9 +27,7 @@ void EntryWorker::NoteRoutes(const std::shared_ptr<const routing::ChunkMap>& map
     if (now == nullptr || now->global_indexes == nullptr ||
         (old != nullptr && old->global_indexes == now->global_indexes))
       continue;
-    const std::lock_guard lock(mutex_);
-    has_met_any_ = expects_work_ = true;
-    wake_.notify_all();
+    loop_.Poke();
   }
 }
 
@@ -44,14 +37,9 @@ void EntryWorker::Run() {
   constexpr std::chrono::milliseconds kTimeForAStep(500);
   const Clock& clock = *environment_.calls->clock;
   v1::EntryReport report;
-  for (std::chrono::milliseconds pause(0);;) {
-    std::unique_lock lock(mutex_);
-    wake_.wait(lock, [this] { return stopping_ || has_met_any_; });
-    wake_.wait_for(lock, pause, [this] { return stopping_ || expects_work_; });
-    pause =
-        std::exchange(expects_work_, false) ? kShortestPause : std::clamp(pause * 3 / 2, kShortestPause, kLongestPause);
-    if (stopping_) return;
-    lock.unlock();
+  // Nothing happens until the routes have a global index.
+  for (std::chrono::milliseconds pause = LoopThread::kUntilPoked; loop_.Pause(pause);) {
+    pause = loop_.was_poked() ? kShortestPause : std::clamp(pause * 3 / 2, kShortestPause, kLongestPause);
     v1::EntryWork work;
     const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
       return rpc::CallMethod(channel.get(), context, report, &work);

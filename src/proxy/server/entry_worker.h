@@ -1,10 +1,7 @@
 // Asks the metadata service for work on global indexes, and does it.
 #pragma once
 
-#include <condition_variable>
-#include <mutex>
-#include <thread>
-
+#include "common/loop_thread.h"
 #include "proxy/statement.h"
 #include "rpc/leader_client.h"
 
@@ -27,12 +24,7 @@ class EntryWorker {
   rpc::LeaderClient& metadata_;
   const StatementEnvironment& environment_;
   std::shared_ptr<const routing::ChunkMap> last_;  // only the listener uses it
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool has_met_any_ = false;  // global index
-  bool expects_work_ = false;
-  bool stopping_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::proxy

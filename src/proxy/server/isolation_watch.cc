@@ -26,13 +26,12 @@ constexpr std::chrono::seconds kTimeForRetries(30);
 
 IsolationWatch::IsolationWatch(const KnownEndpoints* metadata, const routing::RouteTable* routes,
                                rpc::ChannelPool* pool, std::function<void()> send_away)
-    : metadata_(*metadata), routes_(*routes), pool_(*pool), send_away_(std::move(send_away)), thread_([this] {
+    : metadata_(*metadata), routes_(*routes), pool_(*pool), send_away_(std::move(send_away)), loop_([this] {
         Run();
       }) {}
 
 void IsolationWatch::NoteSilence() {
-  const std::lock_guard lock(mutex_);
-  if (!std::exchange(has_silence_, true)) wake_.notify_all();
+  loop_.Poke();
 }
 
 void IsolationWatch::SetListener(std::function<void(bool)> listener) {
@@ -41,31 +40,22 @@ void IsolationWatch::SetListener(std::function<void(bool)> listener) {
 }
 
 void IsolationWatch::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void IsolationWatch::Run() {
   MonotonicTime spare_until = MonotonicTime::min();
   do {
-    {
-      std::unique_lock lock(mutex_);
-      wake_.wait(lock, [this] { return stopping_ || std::exchange(has_silence_, false); });
-    }
-    if (AwaitMajority(kSilenceOfIsolation) || !Pause({})) continue;
+    if (!loop_.Pause(LoopThread::kUntilPoked) || AwaitMajority(kSilenceOfIsolation) || loop_.stopping()) continue;
     LogWarn("proxy", "reaches no majority of a shard or of the metadata service; asks drivers to prefer another proxy");
     Announce(true);
-    if (Pause(kUntilDriversKnow) && Clock::System()->Now() > spare_until) {
+    if (loop_.Sleep(kUntilDriversKnow) && Clock::System()->Now() > spare_until) {
       send_away_();
       spare_until = Clock::System()->Now() + kTimeForRetries;
     }
     if (AwaitMajority(kLongestIsolation)) LogInfo("proxy", "reaches the cluster again");
     Announce(false);
-  } while (Pause(kBetweenGroupPings));
+  } while (loop_.Sleep(kBetweenGroupPings));
 }
 
 bool IsolationWatch::ReachesMajority() const {
@@ -85,7 +75,8 @@ bool IsolationWatch::ReachesMajority() const {
 
 bool IsolationWatch::AwaitMajority(std::chrono::nanoseconds most) {
   const MonotonicTime end = Clock::System()->Now() + most;
-  for (std::chrono::nanoseconds pause{0}; Clock::System()->Now() < end && Pause(pause); pause = kBetweenGroupPings) {
+  for (std::chrono::nanoseconds pause{0}; Clock::System()->Now() < end && loop_.Sleep(pause);
+       pause = kBetweenGroupPings) {
     if (ReachesMajority()) return true;
   }
   return false;
@@ -94,11 +85,6 @@ bool IsolationWatch::AwaitMajority(std::chrono::nanoseconds most) {
 void IsolationWatch::Announce(bool cut_off) {
   const std::lock_guard lock(listener_mutex_);
   if (listener_) listener_(cut_off);
-}
-
-bool IsolationWatch::Pause(std::chrono::nanoseconds pause) {
-  std::unique_lock lock(mutex_);
-  return !wake_.wait_for(lock, pause, [this] { return stopping_; });
 }
 
 }  // namespace terrane::proxy

@@ -4,12 +4,11 @@
 // and of some shards. The proxy is cut off while no majority of any of these groups answers.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <mutex>
-#include <thread>
 
 #include "common/known_endpoints.h"
+#include "common/loop_thread.h"
 #include "routing/route_table.h"
 
 namespace terrane::rpc {
@@ -40,20 +39,14 @@ class IsolationWatch {
   // Returns false if the time is over, or the watch stops, before a majority answers.
   bool AwaitMajority(std::chrono::nanoseconds most);
   void Announce(bool cut_off);
-  // Returns false if the watch stops.
-  bool Pause(std::chrono::nanoseconds pause);
 
   const KnownEndpoints& metadata_;
   const routing::RouteTable& routes_;
   rpc::ChannelPool& pool_;
   const std::function<void()> send_away_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool has_silence_ = false;
-  bool stopping_ = false;
   std::mutex listener_mutex_;
   std::function<void(bool)> listener_;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::proxy

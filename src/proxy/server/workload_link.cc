@@ -11,28 +11,18 @@ WorkloadLink::WorkloadLink(rpc::LeaderClient* metadata, access::Guard* guard, co
       guard_(*guard),
       routes_(*routes),
       reporter_(NewUniqueBytes(), Clock::System()->Wall()),
-      thread_([this] { Run(); }) {}
+      loop_([this] { Run(); }) {}
 
 void WorkloadLink::Stop() {
-  {
-    std::lock_guard lock(stop_mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void WorkloadLink::Run() {
   constexpr int kTurnsWhenIdle = 5;  // a new leader gets the sum of an idle proxy too
-  std::unique_lock stop(stop_mutex_);
-  for (int64_t turn = 1; !wake_.wait_for(stop, workload::kBetweenReports, [this] { return stopping_; }); ++turn) {
-    stop.unlock();
-    {
-      std::lock_guard lock(reporter_mutex_);
-      Collect();
-      if (reporter_.HasNews() || turn % kTurnsWhenIdle == 0) Send();
-    }
-    stop.lock();
+  for (int64_t turn = 1; loop_.Sleep(workload::kBetweenReports); ++turn) {
+    const std::lock_guard lock(reporter_mutex_);
+    Collect();
+    if (reporter_.HasNews() || turn % kTurnsWhenIdle == 0) Send();
   }
 }
 

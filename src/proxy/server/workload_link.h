@@ -1,11 +1,10 @@
 // Reports the requests of this proxy to the leader of the metadata service.
 #pragma once
 
-#include <condition_variable>
 #include <mutex>
-#include <thread>
 
 #include "access/guard.h"
+#include "common/loop_thread.h"
 #include "routing/route_table.h"
 #include "workload/reports.h"
 
@@ -39,10 +38,7 @@ class WorkloadLink {
   std::mutex reporter_mutex_;
   workload::Reporter reporter_;
   int64_t refused_ = 0;  // of those that the guard has counted, so many are collected
-  std::mutex stop_mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::proxy

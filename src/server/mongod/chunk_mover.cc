@@ -16,22 +16,10 @@ constexpr int kChunksOfCollection = 4;
 
 }  // namespace
 
-ChunkMover::~ChunkMover() {
-  {
-    const std::lock_guard lock(mutex_);
-    stops_ = true;
-    wake_.notify_all();
-  }
-  thread_.join();
-}
-
 void ChunkMover::Run() {
-  std::unique_lock lock(mutex_);
-  while (!wake_.wait_for(lock, kBetweenMoves, [this] { return stops_; })) {
-    lock.unlock();
+  while (loop_.Sleep(kBetweenMoves)) {
     // The application may drop or change a collection at any time.
     if (const absl::Status status = Step(); !status.ok()) LogDebug("mover", "skips a move", {{"status", status}});
-    lock.lock();
   }
 }
 

@@ -1,12 +1,11 @@
 // For --movingChunks: spreads and splits all collections, and moves their chunks between the shards s1 and s2.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <mutex>
-#include <thread>
 
+#include "common/loop_thread.h"
 #include "common/random.h"
 #include "proxy/server/admin_calls.h"
 #include "terrane/v1/cluster.pb.h"
@@ -16,8 +15,7 @@ namespace terrane::server::mongod {
 class ChunkMover {
  public:
   // Works until it is destroyed.
-  explicit ChunkMover(proxy::AdminCalls* admin) : admin_(*admin), thread_([this] { Run(); }) {}
-  ~ChunkMover();
+  explicit ChunkMover(proxy::AdminCalls* admin) : admin_(*admin), loop_([this] { Run(); }) {}
 
   // Runs `wait` while no move or split begins.
   void WhilePaused(const std::function<void()>& wait);
@@ -34,10 +32,7 @@ class ChunkMover {
   Random random_{Random::SystemSeed()};
   std::map<uint32_t, uint64_t> digests_;  // by the ids of the collections
   std::mutex step_mutex_;
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stops_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::server::mongod

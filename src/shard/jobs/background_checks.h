@@ -7,9 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "common/periodic.h"
 #include "shard/jobs/replica_comparison.h"
 #include "shard/jobs/scrubber.h"
-#include "shard/periodic.h"
 
 namespace terrane::shard {
 

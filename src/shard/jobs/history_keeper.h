@@ -5,8 +5,8 @@
 
 #include "common/hybrid_clock.h"
 #include "common/logging.h"
+#include "common/periodic.h"
 #include "shard/core.h"
-#include "shard/periodic.h"
 #include "shard/transaction/other_shards.h"
 #include "shard/transaction/transaction_path.h"
 

@@ -13,10 +13,10 @@
 #include <span>
 
 #include "absl/status/statusor.h"
+#include "common/periodic.h"
 #include "shard/core.h"
 #include "shard/jobs/duplicate_searches.h"
 #include "shard/jobs/index_steps.h"
-#include "shard/periodic.h"
 #include "shard/transaction/lock_table.h"
 #include "terrane/v1/shard.pb.h"
 

@@ -103,34 +103,20 @@ std::optional<v1::ShardEntry> EntryForOutcome(const OwnedChunk& chunk, const v1:
 }
 
 OutcomeWatch::OutcomeWatch(const Core* core, MetadataLink* metadata, Options options)
-    : core_(core), metadata_(metadata), options_(options), thread_([this] { Run(); }) {}
+    : core_(core), metadata_(metadata), options_(options), loop_([this] { Run(); }) {}
 
 void OutcomeWatch::Poke() {
-  std::lock_guard lock(mutex_);
-  poked_ = true;
-  wake_.notify_all();
+  loop_.Poke();
 }
 
 void OutcomeWatch::Stop() {
-  {
-    std::lock_guard lock(mutex_);
-    stopping_ = true;
-    wake_.notify_all();
-  }
+  loop_.BeginStop();
   metadata_->Cancel();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 void OutcomeWatch::Run() {
-  std::unique_lock lock(mutex_);
-  while (!stopping_) {
-    wake_.wait_for(lock, options_.tick, [this] { return stopping_ || poked_; });
-    if (stopping_) return;
-    const bool poked = std::exchange(poked_, false);
-    lock.unlock();
-    AskAll(poked);
-    lock.lock();
-  }
+  while (loop_.Pause(options_.tick)) AskAll(loop_.was_poked());
 }
 
 void OutcomeWatch::AskAll(bool poked) {

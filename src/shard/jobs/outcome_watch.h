@@ -5,12 +5,10 @@
 // fence stays closed (traps T07, T64). No timer opens it, because the target could still win (trap T08).
 #pragma once
 
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <optional>
-#include <thread>
 
+#include "common/loop_thread.h"
 #include "ownership/ownership.h"
 #include "shard/core.h"
 #include "shard/metadata_link.h"
@@ -50,11 +48,7 @@ class OutcomeWatch {
   // When each undecided chunk was first seen. Used only by Run().
   std::map<std::pair<MigrationId, CopyId>, MonotonicTime> undecided_since_;
 
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  bool poked_ = false;
-  bool stopping_ = false;
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::shard

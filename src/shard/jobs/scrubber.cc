@@ -34,15 +34,10 @@ absl::Status MismatchIn(const OwnedChunk& chunk) {
 }  // namespace
 
 Scrubber::Scrubber(const Core* core, Options options)
-    : core_(*core), options_(std::move(options)), pace_(options_.settings), thread_([this] { Run(); }) {}
+    : core_(*core), options_(std::move(options)), pace_(options_.settings), loop_([this] { Run(); }) {}
 
 void Scrubber::Stop() {
-  {
-    const std::lock_guard lock(mutex_);
-    stopping_ = true;
-  }
-  wake_.notify_all();
-  if (thread_.joinable()) thread_.join();
+  loop_.Stop();
 }
 
 v1::FileCheck Scrubber::Progress() const {
@@ -63,8 +58,8 @@ void Scrubber::Run() {
     CheckDatabase();
     awaits_repair_ = false;
     WaitUntil(MonotonicTime::max());
+    if (loop_.stopping()) return;
     const std::lock_guard lock(mutex_);
-    if (stopping_) return;
     suspected_.clear();
   }
 }
@@ -268,17 +263,14 @@ void Scrubber::Found(const absl::Status& damage, bool repairable) {
 }
 
 bool Scrubber::Continues() const {
-  if (awaits_repair_ || !tables_.IsSameDatabase(core_.store->Tables())) return false;
-  const std::lock_guard lock(mutex_);
-  return !stopping_;
+  return !awaits_repair_ && tables_.IsSameDatabase(core_.store->Tables()) && !loop_.stopping();
 }
 
 bool Scrubber::WaitUntil(MonotonicTime time) {
   while (Continues()) {
     const MonotonicTime left = time - Clock::System()->Now();
     if (left <= MonotonicTime(0)) return true;
-    std::unique_lock lock(mutex_);
-    wake_.wait_for(lock, std::min<MonotonicTime>(left, kScrubberLooks), [this] { return stopping_; });
+    loop_.Sleep(std::min<MonotonicTime>(left, kScrubberLooks));
   }
   return false;
 }

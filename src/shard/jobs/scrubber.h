@@ -5,16 +5,15 @@
 // begins a new one.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <mutex>
 #include <optional>
 #include <set>
 #include <string>
-#include <thread>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/loop_thread.h"
 #include "shard/core.h"
 #include "shard/jobs/check_pace.h"
 #include "storage/table_files.h"
@@ -75,12 +74,10 @@ class Scrubber {
   bool awaits_repair_ = false;
 
   mutable std::mutex mutex_;
-  std::condition_variable wake_;
-  bool stopping_ = false;
   terrane::v1::FileCheck published_;
   std::set<Place> suspects_;
   std::set<Place> suspected_;  // in this round
-  std::thread thread_;
+  LoopThread loop_;
 };
 
 }  // namespace terrane::shard

@@ -14,9 +14,9 @@
 #include <vector>
 
 #include "common/cluster_clock.h"
+#include "common/periodic.h"
 #include "shard/core.h"
 #include "shard/metadata_link.h"
-#include "shard/periodic.h"
 #include "shard/server/statistics.h"
 
 namespace terrane::shard {

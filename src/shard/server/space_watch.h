@@ -14,7 +14,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/clock.h"
-#include "shard/periodic.h"
+#include "common/periodic.h"
 #include "storage/store.h"
 #include "transfer/peer_replicas.h"
 

@@ -2,8 +2,8 @@
 // logs the answer. No timer ends a lock by itself, because the transaction may have committed.
 #pragma once
 
+#include "common/periodic.h"
 #include "shard/core.h"
-#include "shard/periodic.h"
 #include "shard/transaction/doubts.h"
 #include "shard/transaction/other_shards.h"
 
