@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "frames/call.h"
+#include "frames/shard_methods.h"
 
 namespace terrane::v1 {
 class AbortRequest;
@@ -24,29 +25,12 @@ class FindAndModifyRequest;
 class FindOneRequest;
 class InsertRequest;
 class ReplaceRequest;
-class ShardAggregateRequest;
-class ShardBulkRequest;
-class ShardCommitRequest;
-class ShardCountRequest;
-class ShardEvaluateRequest;
-class ShardExplainRequest;
-class ShardFindAndModifyRequest;
-class ShardFindFirstRequest;
-class ShardGetRequest;
-class ShardInsertRequest;
-class ShardLocksRequest;
-class ShardModifyManyRequest;
-class ShardModifyRequest;
-class ShardModifyUnshardedRequest;
-class ShardPrepareRequest;
-class ShardResolveRequest;
-class ShardScanRequest;
-class ShardSortedRequest;
-class ShardTimeRequest;
-class ShardWriteRequest;
 class StatementRequest;
 class UpdateManyRequest;
 class UpdateRequest;
+#define TERRANE_DECLARE_REQUEST(name, Request, Response, number, path) class Request;
+TERRANE_SHARD_METHODS(TERRANE_DECLARE_REQUEST)
+#undef TERRANE_DECLARE_REQUEST
 }  // namespace terrane::v1
 
 namespace terrane::frames {
@@ -56,46 +40,11 @@ using google::protobuf::MessageLite;
 // Sent between different versions of the programs, so the numbers never change. 0: the method has no number.
 template <typename Request>
 inline constexpr uint16_t kMethodOf = 0;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardGetRequest> = 1;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardScanRequest> = 2;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardCountRequest> = 3;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardInsertRequest> = 4;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardModifyRequest> = 5;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardModifyManyRequest> = 6;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardFindAndModifyRequest> = 7;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardBulkRequest> = 8;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardAggregateRequest> = 9;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardExplainRequest> = 10;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardSortedRequest> = 11;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardFindFirstRequest> = 12;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardModifyUnshardedRequest> = 13;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardEvaluateRequest> = 14;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardCommitRequest> = 15;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardPrepareRequest> = 16;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardResolveRequest> = 17;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardWriteRequest> = 18;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardLocksRequest> = 19;
-template <>
-inline constexpr uint16_t kMethodOf<v1::ShardTimeRequest> = 20;
+#define TERRANE_NUMBER_METHOD(name, Request, Response, number, path) \
+  template <>                                                        \
+  inline constexpr uint16_t kMethodOf<v1::Request> = (number);
+TERRANE_SHARD_METHODS(TERRANE_NUMBER_METHOD)
+#undef TERRANE_NUMBER_METHOD
 template <>
 inline constexpr uint16_t kMethodOf<v1::FindOneRequest> = 32;
 template <>

@@ -14,7 +14,6 @@ namespace terrane::proxy {
 namespace {
 
 using OlderAnswer = absl::StatusOr<bool>;
-using OlderMethods = ShardStub::async_interface;
 
 template <typename Request, typename Response>
 Task<OlderAnswer> CallOlder(ShardWrite* write, ShardMethod<Request, Response> method, Request* request,
@@ -59,7 +58,7 @@ Task<OlderAnswer> SendOlderInserts(ShardWrite* write) {
     if (older.has_retry()) older.add_statements(statement.number());
   }
   v1::ShardInsertResponse answer;
-  const ShardMethod<v1::ShardInsertRequest, v1::ShardInsertResponse> method = &OlderMethods::Insert;
+  const ShardMethod<v1::ShardInsertRequest, v1::ShardInsertResponse> method = kInsert;
   OlderAnswer was_sent = co_await CallOlder(write, method, &older, &answer, "inserts");
   if (!was_sent.value_or(false)) co_return was_sent;
   if (answer.outcomes_size() != request.statements_size())
@@ -92,7 +91,7 @@ Task<OlderAnswer> SendOlderBulk(ShardWrite* write) {
     operation.set_now_ms(statement.now_ms());
   }
   v1::ShardBulkResponse answer;
-  const ShardMethod<v1::ShardBulkRequest, v1::ShardBulkResponse> method = &OlderMethods::Bulk;
+  const ShardMethod<v1::ShardBulkRequest, v1::ShardBulkResponse> method = kBulk;
   OlderAnswer was_sent = co_await CallOlder(write, method, &older, &answer, "bulk writes");
   if (!was_sent.value_or(false)) co_return was_sent;
   if (answer.outcomes().empty() || answer.outcomes_size() > request.statements_size())
@@ -197,16 +196,15 @@ Task<OlderAnswer> SendToOlderShard(ShardWrite* write) {
   if (JoinsOthersOnOlderShard(first) && (request.keeps_misses() || !is_one)) return SendOlderBulk(write);
   if (first.scope() == v1::WriteStatement::FIRST_OF_RANGE && (first.upsert() || !first.sort().empty())) {
     return SendOlderChange<v1::ShardModifyUnshardedRequest, v1::ShardModifyResponse>(
-        write, &OlderMethods::ModifyUnsharded, "this change of an unsharded collection");
+        write, kModifyUnsharded, "this change of an unsharded collection");
   }
   if (first.has_returned()) {
-    return SendOlderChange<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>(
-        write, &OlderMethods::FindAndModify, "find-and-modify");
+    return SendOlderChange<v1::ShardFindAndModifyRequest, v1::ShardFindAndModifyResponse>(write, kFindAndModify,
+                                                                                          "find-and-modify");
   }
   if (routing::NamesShardKey(first))
-    return SendOlderChange<v1::ShardModifyRequest, v1::ShardModifyResponse>(write, &OlderMethods::Modify, "updates");
-  return SendOlderChange<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>(write, &OlderMethods::ModifyMany,
-                                                                                  "updates");
+    return SendOlderChange<v1::ShardModifyRequest, v1::ShardModifyResponse>(write, kModify, "updates");
+  return SendOlderChange<v1::ShardModifyManyRequest, v1::ShardModifyManyResponse>(write, kModifyMany, "updates");
 }
 
 }  // namespace terrane::proxy

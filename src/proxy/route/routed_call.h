@@ -218,31 +218,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   std::string no_connection_at_;
 };
 
-// The methods of a shard. The types select the right overload of each.
-inline constexpr ShardMethod<v1::ShardWriteRequest, v1::ShardWriteResponse> kWrite = &ShardStub::async_interface::Write;
-inline constexpr ShardMethod<v1::ShardFindFirstRequest, v1::ShardFindFirstResponse> kFindFirst =
-    &ShardStub::async_interface::FindFirst;
-inline constexpr ShardMethod<v1::ShardGetRequest, v1::ShardGetResponse> kGet = &ShardStub::async_interface::Get;
-inline constexpr ShardMethod<v1::ShardScanRequest, v1::ShardScanResponse> kScan = &ShardStub::async_interface::Scan;
-inline constexpr ShardMethod<v1::ShardSortedRequest, v1::ShardSortedResponse> kSorted =
-    &ShardStub::async_interface::Sorted;
-inline constexpr ShardMethod<v1::ShardCountRequest, v1::ShardCountResponse> kCount = &ShardStub::async_interface::Count;
-inline constexpr ShardMethod<v1::ShardExplainRequest, v1::ShardExplainResponse> kExplain =
-    &ShardStub::async_interface::Explain;
-inline constexpr ShardMethod<v1::ShardAggregateRequest, v1::ShardAggregateResponse> kAggregate =
-    &ShardStub::async_interface::Aggregate;
-inline constexpr ShardMethod<v1::ShardEvaluateRequest, v1::ShardEvaluateResponse> kEvaluate =
-    &ShardStub::async_interface::Evaluate;
-inline constexpr ShardMethod<v1::ShardCommitRequest, v1::ShardCommitResponse> kCommit =
-    &ShardStub::async_interface::Commit;
-inline constexpr ShardMethod<v1::ShardPrepareRequest, v1::ShardPrepareResponse> kPrepare =
-    &ShardStub::async_interface::Prepare;
-inline constexpr ShardMethod<v1::ShardResolveRequest, v1::ShardResolveResponse> kResolve =
-    &ShardStub::async_interface::Resolve;
-inline constexpr ShardMethod<v1::ShardLocksRequest, v1::ShardLocksResponse> kKeepLocks =
-    &ShardStub::async_interface::KeepLocks;
-inline constexpr ShardMethod<v1::ShardTimeRequest, v1::ShardTimeResponse> kWrittenUntil =
-    &ShardStub::async_interface::WrittenUntil;
+// The methods of a shard: kGet, kScan and so on. The types select the right overload of each.
+#define TERRANE_NAME_METHOD(name, Request, Response, number, path) \
+  inline constexpr ShardMethod<v1::Request, v1::Response> k##name = &ShardStub::async_interface::name;
+TERRANE_SHARD_METHODS(TERRANE_NAME_METHOD)
+#undef TERRANE_NAME_METHOD
 inline constexpr ShardMethod<v1::CountCopiesRequest, v1::CountCopiesResponse> kCountCopies =
     &ShardStub::async_interface::CountCopies;
 

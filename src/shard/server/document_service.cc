@@ -1,6 +1,7 @@
 #include "shard/server/document_service.h"
 
 #include <functional>
+#include <type_traits>
 
 #include "common/status.h"
 #include "document/work_meter.h"
@@ -78,91 +79,32 @@ DoneCallback Measured(const Core& core, MonotonicTime begin, DoneCallback done) 
   };
 }
 
+// These concern no documents. So they never wait, and do not count for the shard's latency.
+template <typename Request>
+constexpr bool kRunsAtOnce =
+    std::is_same_v<Request, v1::ShardLocksRequest> || std::is_same_v<Request, v1::ShardTimeRequest>;
+
+// As TERRANE_SHARD_METHODS names them.
+struct ShardPaths {
+  ReadPath* reads;
+  WritePath* writes;
+  TransactionPath* transactions;
+};
+
 class DocumentService final : public v1::ShardDocuments::CallbackService {
  public:
-  DocumentService(const Core* core, ReadPath* reads, WritePath* writes)
-      : core_(*core), reads_(*reads), writes_(*writes) {}
+  DocumentService(const Core* core, ShardPaths paths) : core_(*core), paths_(paths) {}
 
-  ServerUnaryReactor* Write(CallbackServerContext* context, const v1::ShardWriteRequest* request,
-                            v1::ShardWriteResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::Write);
+// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names
+#define TERRANE_SERVE_BY_GRPC(name, Request, Response, number, path)                                           \
+  ServerUnaryReactor* name(CallbackServerContext* context, const v1::Request* request, v1::Response* response) \
+      override {                                                                                               \
+    return Run(context, request, response, paths_.path, &std::remove_pointer_t<decltype(paths_.path)>::name);  \
   }
-  ServerUnaryReactor* Insert(CallbackServerContext* context, const v1::ShardInsertRequest* request,
-                             v1::ShardInsertResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::Insert);
-  }
-  ServerUnaryReactor* Modify(CallbackServerContext* context, const v1::ShardModifyRequest* request,
-                             v1::ShardModifyResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::Modify);
-  }
-  ServerUnaryReactor* ModifyUnsharded(CallbackServerContext* context, const v1::ShardModifyUnshardedRequest* request,
-                                      v1::ShardModifyResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::ModifyUnsharded);
-  }
-  ServerUnaryReactor* ModifyMany(CallbackServerContext* context, const v1::ShardModifyManyRequest* request,
-                                 v1::ShardModifyManyResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::ModifyMany);
-  }
-  ServerUnaryReactor* FindAndModify(CallbackServerContext* context, const v1::ShardFindAndModifyRequest* request,
-                                    v1::ShardFindAndModifyResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::FindAndModify);
-  }
-  ServerUnaryReactor* Bulk(CallbackServerContext* context, const v1::ShardBulkRequest* request,
-                           v1::ShardBulkResponse* response) override {
-    return Run(context, request, response, writes_, &WritePath::Bulk);
-  }
-  ServerUnaryReactor* Get(CallbackServerContext* context, const v1::ShardGetRequest* request,
-                          v1::ShardGetResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Get);
-  }
-  ServerUnaryReactor* Scan(CallbackServerContext* context, const v1::ShardScanRequest* request,
-                           v1::ShardScanResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Scan);
-  }
-  ServerUnaryReactor* Sorted(CallbackServerContext* context, const v1::ShardSortedRequest* request,
-                             v1::ShardSortedResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Sorted);
-  }
-  ServerUnaryReactor* Count(CallbackServerContext* context, const v1::ShardCountRequest* request,
-                            v1::ShardCountResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Count);
-  }
-  ServerUnaryReactor* Explain(CallbackServerContext* context, const v1::ShardExplainRequest* request,
-                              v1::ShardExplainResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Explain);
-  }
-  ServerUnaryReactor* FindFirst(CallbackServerContext* context, const v1::ShardFindFirstRequest* request,
-                                v1::ShardFindFirstResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::FindFirst);
-  }
-  ServerUnaryReactor* Aggregate(CallbackServerContext* context, const v1::ShardAggregateRequest* request,
-                                v1::ShardAggregateResponse* response) override {
-    return Run(context, request, response, reads_, &ReadPath::Aggregate);
-  }
-  ServerUnaryReactor* Evaluate(CallbackServerContext* context, const v1::ShardEvaluateRequest* request,
-                               v1::ShardEvaluateResponse* response) override {
-    return Run(context, request, response, *core_.transactions, &TransactionPath::Evaluate);
-  }
-  ServerUnaryReactor* Commit(CallbackServerContext* context, const v1::ShardCommitRequest* request,
-                             v1::ShardCommitResponse* response) override {
-    return Run(context, request, response, *core_.transactions, &TransactionPath::Commit);
-  }
-  ServerUnaryReactor* Prepare(CallbackServerContext* context, const v1::ShardPrepareRequest* request,
-                              v1::ShardPrepareResponse* response) override {
-    return Run(context, request, response, *core_.transactions, &TransactionPath::Prepare);
-  }
-  ServerUnaryReactor* Resolve(CallbackServerContext* context, const v1::ShardResolveRequest* request,
-                              v1::ShardResolveResponse* response) override {
-    return Run(context, request, response, *core_.transactions, &TransactionPath::Resolve);
-  }
-  ServerUnaryReactor* KeepLocks(CallbackServerContext* context, const v1::ShardLocksRequest* request,
-                                v1::ShardLocksResponse* response) override {
-    return RunAtOnce(context, request, response, &TransactionPath::KeepLocks);
-  }
-  ServerUnaryReactor* WrittenUntil(CallbackServerContext* context, const v1::ShardTimeRequest* request,
-                                   v1::ShardTimeResponse* response) override {
-    return RunAtOnce(context, request, response, &TransactionPath::WrittenUntil);
-  }
+  // NOLINTEND(bugprone-macro-parentheses)
+  TERRANE_SHARD_METHODS(TERRANE_SERVE_BY_GRPC)
+#undef TERRANE_SERVE_BY_GRPC
+
   ServerUnaryReactor* CountCopies(CallbackServerContext* context, const v1::CountCopiesRequest* request,
                                   v1::CountCopiesResponse* response) override {
     return rpc::RunBlocking(context, core_.executor, [=, this](const rpc::Call&) -> absl::Status {
@@ -179,28 +121,25 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
   }
 
  private:
-  template <typename Method, typename Request, typename Response>
-  ServerUnaryReactor* RunAtOnce(CallbackServerContext* context, const Request* request, Response* response,
-                                Method method) {
-    return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, rpc::Done done) {
-      std::invoke(method, core_.transactions, CallState(), request, response, std::move(done));
-    });
-  }
   template <typename Path, typename Method, typename Request, typename Response>
-  ServerUnaryReactor* Run(CallbackServerContext* context, const Request* request, Response* response, Path& path,
+  ServerUnaryReactor* Run(CallbackServerContext* context, const Request* request, Response* response, Path* path,
                           Method method) {
-    return rpc::RunUnary(
-        context, core_.executor,
-        [this, request, response, &path, method, begin = core_.clock->Now()](const rpc::Call& call, rpc::Done done) {
-          DoneCallback measured = Measured(core_, begin, std::move(done));
-          if (IsDelayed(core_, &path, method, call, request, response, measured)) return;
-          (path.*method)(StateOf(call, *request), request, response, std::move(measured));
-        });
+    if constexpr (kRunsAtOnce<Request>) {
+      return rpc::RunUnary(context, nullptr, [=](const rpc::Call&, rpc::Done done) {
+        (path->*method)(CallState(), request, response, std::move(done));
+      });
+    } else {
+      return rpc::RunUnary(context, core_.executor,
+                           [=, this, begin = core_.clock->Now()](const rpc::Call& call, rpc::Done done) {
+                             DoneCallback measured = Measured(core_, begin, std::move(done));
+                             if (IsDelayed(core_, path, method, call, request, response, measured)) return;
+                             (path->*method)(StateOf(call, *request), request, response, std::move(measured));
+                           });
+    }
   }
 
   const Core& core_;
-  ReadPath& reads_;
-  WritePath& writes_;
+  const ShardPaths paths_;
 };
 
 // A larger request takes so much time that others should not wait for it.
@@ -214,6 +153,33 @@ bool MayBeShort(const Request& request) {
   return (!request.filter().empty() || (request.limit() > 0 && request.limit() <= kFewDocuments)) &&
          request.filter().size() <= kShortFilter && request.skip() <= kFewDocuments &&
          request.others_size() < kFewRanges;
+}
+
+template <typename Request, typename... Some>
+constexpr bool kIsOneOf = (std::is_same_v<Request, Some> || ...);
+
+// Whether the request can run on the thread that has read it.
+template <typename Request>
+bool MayRunHere(const Request& request) {
+  if constexpr (kIsOneOf<Request, v1::ShardScanRequest>) {
+    return MayBeShort(request) && request.resume().empty();
+  } else if constexpr (kIsOneOf<Request, v1::ShardSortedRequest>) {
+    return MayBeShort(request) && !request.has_after();
+  } else if constexpr (kIsOneOf<Request, v1::ShardAggregateRequest>) {
+    return request.pipeline().size() <= kSmallBytes && request.others_size() < kFewRanges && request.resume().empty();
+  } else if constexpr (kIsOneOf<Request, v1::ShardWriteRequest>) {
+    return request.statements_size() == 1 && request.statements(0).scope() == v1::WriteStatement::NAMED &&
+           request.statements(0).update().size() <= kSmallBytes;
+  } else if constexpr (kIsOneOf<Request, v1::ShardInsertRequest>) {
+    return request.documents_size() == 1 && request.documents(0).document().size() <= kSmallBytes;
+  } else if constexpr (kIsOneOf<Request, v1::ShardModifyRequest, v1::ShardFindAndModifyRequest>) {
+    // Without an id it searches, and that needs the disk.
+    return !request.key().id().empty() && request.update().size() <= kSmallBytes;
+  } else if constexpr (kIsOneOf<Request, v1::ShardEvaluateRequest, v1::ShardCommitRequest, v1::ShardPrepareRequest>) {
+    return request.ByteSizeLong() <= kSmallBytes;
+  } else {
+    return kIsOneOf<Request, v1::ShardGetRequest, v1::ShardResolveRequest>;
+  }
 }
 
 // Runs the method on this thread if it needs no disk.
@@ -231,88 +197,36 @@ void RunHere(const Core& core, Path* path, void (Path::*method)(State, const Req
   });
 }
 
+template <typename Path, typename State, typename Request, typename Response>
+void ServeInFrames(const Core* core, Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
+                   frames::Methods* methods) {
+  methods->Add<Request, Response>(
+      [=](const rpc::Call& call, const Request* request, Response* response, rpc::Done done) {
+        if constexpr (kRunsAtOnce<Request>) {
+          (path->*method)(CallState(), request, response, std::move(done));
+        } else {
+          DoneCallback measured = Measured(*core, core->clock->Now(), std::move(done));
+          if (IsDelayed(*core, path, method, call, request, response, measured)) return;
+          if (MayRunHere(*request)) return RunHere(*core, path, method, call, request, response, std::move(measured));
+          RunLater(*core, path, method, call, request, response, std::move(measured));
+        }
+      });
+}
+
 }  // namespace
 
 std::unique_ptr<grpc::Service> MakeDocumentService(const Core* core, ReadPath* reads, WritePath* writes) {
-  return std::make_unique<DocumentService>(core, reads, writes);
+  return std::make_unique<DocumentService>(core, ShardPaths{reads, writes, core->transactions});
 }
 
 void AddDocumentMethods(const Core* core, ReadPath* reads, WritePath* writes, frames::Methods* methods) {
-  // `here`: whether the request can run on the thread that has read it.
-  const auto add = [&]<typename Path, typename State, typename Request, typename Response>(
-                       Path* path, void (Path::*method)(State, const Request*, Response*, DoneCallback),
-                       bool (*here)(const Request&)) {
-    methods->Add<Request, Response>(
-        [=](const rpc::Call& call, const Request* request, Response* response, rpc::Done done) {
-          DoneCallback measured = Measured(*core, core->clock->Now(), std::move(done));
-          if (IsDelayed(*core, path, method, call, request, response, measured)) return;
-          if (here(*request)) return RunHere(*core, path, method, call, request, response, std::move(measured));
-          RunLater(*core, path, method, call, request, response, std::move(measured));
-        });
-  };
-  add(
-      reads, &ReadPath::Get, +[](const v1::ShardGetRequest&) { return true; });
-  add(
-      reads, &ReadPath::Scan,
-      +[](const v1::ShardScanRequest& request) { return MayBeShort(request) && request.resume().empty(); });
-  add(
-      reads, &ReadPath::Sorted,
-      +[](const v1::ShardSortedRequest& request) { return MayBeShort(request) && !request.has_after(); });
-  add(
-      reads, &ReadPath::Count, +[](const v1::ShardCountRequest&) { return false; });
-  add(
-      reads, &ReadPath::Explain, +[](const v1::ShardExplainRequest&) { return false; });
-  add(
-      reads, &ReadPath::FindFirst, +[](const v1::ShardFindFirstRequest&) { return false; });
-  add(
-      reads, &ReadPath::Aggregate, +[](const v1::ShardAggregateRequest& request) {
-        return request.pipeline().size() <= kSmallBytes && request.others_size() < kFewRanges &&
-               request.resume().empty();
-      });
-  add(
-      writes, &WritePath::Write, +[](const v1::ShardWriteRequest& request) {
-        return request.statements_size() == 1 && request.statements(0).scope() == v1::WriteStatement::NAMED &&
-               request.statements(0).update().size() <= kSmallBytes;
-      });
-  add(
-      writes, &WritePath::Insert, +[](const v1::ShardInsertRequest& request) {
-        return request.documents_size() == 1 && request.documents(0).document().size() <= kSmallBytes;
-      });
-  add(
-      writes, &WritePath::Modify, +[](const v1::ShardModifyRequest& request) {
-        // Without an id it searches, and that needs the disk.
-        return !request.key().id().empty() && request.update().size() <= kSmallBytes;
-      });
-  add(
-      writes, &WritePath::ModifyUnsharded, +[](const v1::ShardModifyUnshardedRequest&) { return false; });
-  add(
-      writes, &WritePath::ModifyMany, +[](const v1::ShardModifyManyRequest&) { return false; });
-  add(
-      writes, &WritePath::FindAndModify, +[](const v1::ShardFindAndModifyRequest& request) {
-        return !request.key().id().empty() && request.update().size() <= kSmallBytes;
-      });
-  add(
-      writes, &WritePath::Bulk, +[](const v1::ShardBulkRequest&) { return false; });
-  add(
-      core->transactions, &TransactionPath::Evaluate,
-      +[](const v1::ShardEvaluateRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
-  add(
-      core->transactions, &TransactionPath::Commit,
-      +[](const v1::ShardCommitRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
-  add(
-      core->transactions, &TransactionPath::Prepare,
-      +[](const v1::ShardPrepareRequest& request) { return request.ByteSizeLong() <= kSmallBytes; });
-  add(
-      core->transactions, &TransactionPath::Resolve, +[](const v1::ShardResolveRequest&) { return true; });
-  // These concern no documents, so they do not count for the shard's latency.
-  const auto add_at_once = [&]<typename Request, typename Response>(
-                               void (TransactionPath::*method)(CallState, const Request*, Response*, DoneCallback)) {
-    methods->Add<Request, Response>([=](const rpc::Call&, const Request* request, Response* response, rpc::Done done) {
-      std::invoke(method, core->transactions, CallState(), request, response, std::move(done));
-    });
-  };
-  add_at_once(&TransactionPath::KeepLocks);
-  add_at_once(&TransactionPath::WrittenUntil);
+  const ShardPaths paths{reads, writes, core->transactions};
+// NOLINTBEGIN(bugprone-macro-parentheses): the arguments are names
+#define TERRANE_SERVE_IN_FRAMES(name, Request, Response, number, path) \
+  ServeInFrames(core, paths.path, &std::remove_pointer_t<decltype(paths.path)>::name, methods);
+  // NOLINTEND(bugprone-macro-parentheses)
+  TERRANE_SHARD_METHODS(TERRANE_SERVE_IN_FRAMES)
+#undef TERRANE_SERVE_IN_FRAMES
 }
 
 }  // namespace terrane::shard
