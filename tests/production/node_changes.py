@@ -1,6 +1,7 @@
 """Machines come, go and move, and the cluster does the rest."""
 import concurrent.futures
 import json
+import os
 import shutil
 import signal
 import time
@@ -8,7 +9,7 @@ from typing import Any
 
 from machines import REPLACE_AFTER, Machines, probe
 from network_of_test import Network
-from nodes_of_test import Node, Writer, driver
+from nodes_of_test import Node, Writer, driver, three_nodes
 from site_of_test import Site, free_address, wait_until
 
 
@@ -246,3 +247,25 @@ def leaders_spread_over_hosts(site: Site) -> None:
     site.run("settings", "set", "nodes.automatic", "on", *proxy)
     wait_until(lambda: len(set(leading_hosts())) == 3, "each host leads one shard")
     wait_until(lambda: site.run("node", "history", *proxy).count("takes the lead") == 2, "two steps have done it")
+
+
+def maintenance_waits_for_a_new_disk(site: Site) -> None:
+    """The node lacks few entries, but those are large."""
+    first, _, third = three_nodes(site)
+    first.run("collection", "create", "shop.orders")
+    driver(site, first).shop.orders.insert_many({"_id": n, "pad": os.urandom(8000)} for n in range(6000))
+    first.run("index", "create", "shop.orders", '{"pad": 1}')
+
+    def applied() -> list[int]:
+        return [int(one["applied"]) for one in first.status()["shards"][0]["statistics"]["replicas"]]
+
+    def may_stop() -> bool:
+        return site.attempt("node", "maintain", "2", "--dry-run", "--proxy", first.address).returncode == 0
+
+    first.run("verify", "shop.orders")
+    written = max(applied())
+    first.run("check")
+    third.lose_disk()
+    third.start()
+    wait_until(may_stop, "another node may stop")
+    assert min(applied()) >= written, (applied(), written)

@@ -90,6 +90,8 @@ class NodeSurveyor {
         const auto& reported = report->statistics.replicas();
         const auto found = std::ranges::find(reported, replica.replica_id(), &v1::ReplicaStatus::replica_id);
         if (found != reported.end()) member = *found;
+        // A voter that has lost its disk begins again as a learner, and the state hears that later.
+        if (member.learner() && !replica.learner()) member.clear_match();
         // The leader has members that the state does not have yet.
         group.busy = group.busy || found == reported.end() || found->learner() != replica.learner() ||
                      reported.size() != shard.replicas_size();
@@ -130,6 +132,9 @@ class NodeSurveyor {
       member.region = node.region;
       const bool runs_it =
           group.shard.empty() ? node.runs_metadata : survey_.records[member.node].shard() == group.shard;
+      // The node may have started with a new disk. So it must have answered since, and have applied all from before.
+      if (node.answers && std::max(status.silent_ms(), status.lag_ms()) > uptimes_[member.node].count())
+        member.caught_up = false;
       if (node.answers)
         member.silent = runs_it ? std::min(member.silent, uptimes_[member.node]) : std::chrono::milliseconds(0);
       v1::NodeInfo::Role& role = *survey_.infos[member.node].add_roles();
@@ -193,6 +198,7 @@ NodeSurvey SurveyNodes(Node& node) {
     status.set_leader(member.leads);
     status.set_match(member.match.value());
     status.set_silent_ms(member.silent.count());
+    status.set_lag_ms(member.lag.count());
     status.set_fetching_checkpoint(member.fetching);
     status.set_held_up(member.held_up);
     if (member.condition) *status.mutable_condition() = *member.condition;
