@@ -42,8 +42,6 @@ def fill(cluster: Cluster) -> Any:
 def measure(cluster: Cluster, dbs: list[Any]) -> dict[str, Any]:
     """By their filters. They come through both proxies. On a busy machine, their times would have any order."""
     cluster.run("queries", "--reset")
-    # The other proxy learns of the reset with its next report.
-    wait_until(lambda: bool(dbs[1].marks.find_one() or cluster.ask("queries", "shop.marks")["queries"]), "the other proxy counts again")
     for n in range(10):
         for query in planted(dbs[n % 2]):
             query(n)

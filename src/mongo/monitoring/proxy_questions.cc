@@ -45,6 +45,7 @@ void AnswerProxyQuestion(Shared* shared, const v1::ProxyQuestion& question, v1::
     case v1::ProxyQuestion::kUsage:
       *answer->mutable_usage() = shared->usage.Of(question.usage());
       break;
+    case v1::ProxyQuestion::kReport:
     case v1::ProxyQuestion::KIND_NOT_SET:
       break;
   }

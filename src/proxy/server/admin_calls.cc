@@ -7,6 +7,7 @@
 #include "access/rights.h"
 #include "common/feature_level.h"
 #include "proxy/server/diagnostics_service.h"
+#include "proxy/server/questions.h"
 #include "proxy/server/visible_parts.h"
 #include "rpc/any_method.h"
 #include "rpc/leader_client.h"
@@ -76,7 +77,7 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
           request))
     workload_.Report();
   TERRANE_RETURN_IF_ERROR(PassOnForUser(call, request, response));
-  if (IsOneOf<v1::ResetQueriesRequest>(request)) workload_.Report();
+  if (IsOneOf<v1::ResetQueriesRequest>(request)) LetAllProxiesReport();
   if (auto* const status = dynamic_cast<v1::StatusResponse*>(response)) complete_status_(status);
   if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse, v1::DropCollectionResponse>(*response)) {
     // The next request at this proxy meets the change. If the refresh fails, the change arrives with the routes.
@@ -85,6 +86,16 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
     refreshed->get_future().wait();
   }
   return absl::OkStatus();
+}
+
+void AdminCalls::LetAllProxiesReport() {
+  if (questions_ == nullptr) return workload_.Report();
+  v1::ProxyQuestion question;
+  question.set_report(true);
+  v1::ProxyAnswers answers;
+  const auto asked = std::make_shared<std::promise<void>>();
+  questions_->Ask(question, /*all_proxies=*/true, &answers, [asked](const absl::Status&) { asked->set_value(); });
+  asked->get_future().wait();
 }
 
 absl::Status AdminCalls::PassOnForUser(const frames::Call& call, const Message& request, Message* response) {

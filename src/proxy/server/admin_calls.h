@@ -22,19 +22,23 @@ class StatusResponse;
 namespace terrane::proxy {
 
 class Diagnostics;
+class Questions;
 
 // Thread-safe.
 class AdminCalls {
  public:
   // `complete_status` adds to each status what only this proxy knows; it may block. All must outlive this object.
+  // `questions` is null if there are no other proxies.
   AdminCalls(rpc::LeaderClient* metadata, access::Guard* guard, RouteRefresher* refresher, WorkloadLink* workload,
-             const Diagnostics* diagnostics, std::function<void(v1::StatusResponse*)> complete_status)
+             const Diagnostics* diagnostics, std::function<void(v1::StatusResponse*)> complete_status,
+             Questions* questions = nullptr)
       : metadata_(*metadata),
         guard_(*guard),
         refresher_(*refresher),
         workload_(*workload),
         diagnostics_(*diagnostics),
-        complete_status_(std::move(complete_status)) {}
+        complete_status_(std::move(complete_status)),
+        questions_(questions) {}
 
   // Calls the method that takes this type of request; `response` must have the type that it gives. `client` is the address
   // of the caller, and needed for logins only.
@@ -47,6 +51,8 @@ class AdminCalls {
                             std::vector<std::string>* findings);
 
  private:
+  // Until a proxy has heard of a reset of the queries, the leader drops those that it reports.
+  void LetAllProxiesReport();
   absl::Status RunLocal(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
                         google::protobuf::Message* response);
   // PassOn, without what the user of the call may not see.
@@ -61,6 +67,7 @@ class AdminCalls {
   WorkloadLink& workload_;
   const Diagnostics& diagnostics_;
   const std::function<void(v1::StatusResponse*)> complete_status_;
+  Questions* const questions_;
 };
 
 }  // namespace terrane::proxy

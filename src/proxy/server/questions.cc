@@ -29,6 +29,7 @@ v1::ProxyAnswer Questions::Answer(const v1::ProxyQuestion& question) {
     for (v1::Operation& operation : operations_.ListWithoutDrivers(owner))
       *answer.add_operations() = std::move(operation);
   }
+  if (question.report()) report_();
   if (question.has_cancel()) answer.set_cancelled(operations_.CancelOf(owner, question.cancel()));
   const std::shared_lock lock(answerer_mutex_);
   if (answerer_) answerer_(question, &answer);

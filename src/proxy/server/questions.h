@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <shared_mutex>
+#include <utility>
 
 #include "access/operations.h"
 #include "common/executor.h"
@@ -20,9 +21,9 @@ namespace terrane::proxy {
 // Thread-safe.
 class Questions {
  public:
-  // Both must outlive this object.
-  Questions(rpc::LeaderClient* metadata, access::Operations* operations)
-      : metadata_(*metadata), operations_(*operations) {}
+  // Both pointers must outlive this object. `report` is WorkloadLink::Report.
+  Questions(rpc::LeaderClient* metadata, access::Operations* operations, std::function<void()> report)
+      : metadata_(*metadata), operations_(*operations), report_(std::move(report)) {}
 
   // Adds what a front end knows to an answer. It may block.
   using Answerer = std::function<void(const v1::ProxyQuestion&, v1::ProxyAnswer*)>;
@@ -45,6 +46,7 @@ class Questions {
 
   rpc::LeaderClient& metadata_;
   access::Operations& operations_;
+  const std::function<void()> report_;
   const uint64_t name_ = Random::SystemSeed() | 1U;
   std::shared_mutex answerer_mutex_;
   Answerer answerer_;

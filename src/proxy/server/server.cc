@@ -253,12 +253,13 @@ class ProxyServerImpl final : public ProxyServer {
 
   void MakeAdminServices() {
     workload_ = std::make_unique<WorkloadLink>(&metadata_, &guard_, host_.table());
-    admin_calls_ = std::make_unique<AdminCalls>(&metadata_, &guard_, watcher_.get(), workload_.get(), &diagnostics_,
-                                                [this](v1::StatusResponse* status) {
-                                                  AddTransports(*frames_, status);
-                                                  for (std::string& door : OpenDoors(ProtectionOf(*status)))
-                                                    status->add_open(std::move(door));
-                                                });
+    admin_calls_ = std::make_unique<AdminCalls>(
+        &metadata_, &guard_, watcher_.get(), workload_.get(), &diagnostics_,
+        [this](v1::StatusResponse* status) {
+          AddTransports(*frames_, status);
+          for (std::string& door : OpenDoors(ProtectionOf(*status))) status->add_open(std::move(door));
+        },
+        &questions_);
     const Forwarding forwarding{admin_calls_.get(), &metadata_, &admin_, &slow_,
                                 options_.listener == nullptr ? nullptr : &options_.listener->roles()};
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
@@ -340,7 +341,7 @@ class ProxyServerImpl final : public ProxyServer {
                           .default_deadline = options_.default_deadline}};
   Diagnostics diagnostics_{host_.table(), &metadata_endpoints_, &metadata_pool_};
   IsolationWatch isolation_{&metadata_endpoints_, host_.table(), &metadata_pool_, [this] { SendRequestsAway(); }};
-  Questions questions_{&metadata_, &guard_.operations()};
+  Questions questions_{&metadata_, &guard_.operations(), [this] { workload_->Report(); }};
   std::unique_ptr<MetadataWatcher> watcher_;
   std::unique_ptr<WorkloadLink> workload_;
   std::unique_ptr<EntryWorker> entry_worker_;
