@@ -79,7 +79,7 @@ std::string HelpText(const Command& command) {
     if (const std::vector<Row> rows = ArgumentRows(command); !rows.empty()) text += "\n" + Rows(rows);
     const Command* root = &command;
     while (root->parent() != nullptr) root = root->parent();
-    if (root != &command) text += "\nWith every command:\n" + Rows(ArgumentRows(*root));
+    if (root != &command && !command.takes_anything()) text += "\nWith every command:\n" + Rows(ArgumentRows(*root));
   } else {
     std::vector<Row> rows;
     std::vector<Row> shared_rows;  // have columns of their own, because their names are long

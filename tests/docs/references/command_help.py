@@ -12,7 +12,7 @@ INDENTED = r"(?:  [^\n]*\n)+"
 HEAD = r"(?P<about>.+?)\nUsage: (?P<usage>[^\n]+)\n"
 EXAMPLES = rf"(?:\nExamples?:\n(?P<examples>{INDENTED}))?"
 GROUP = rf"{HEAD}(?P<rows>{INDENTED})\n[a-z -]+ COMMAND --help tells more\.(?:[ \n](?P<hint>[^\n]+))?\n{EXAMPLES}"
-SINGLE = rf"{HEAD}(?:\n(?P<rows>{INDENTED}))?\nWith every command:\n(?P<common>{INDENTED}){EXAMPLES}"
+SINGLE = rf"{HEAD}(?:\n(?P<rows>{INDENTED}))?(?:\nWith every command:\n(?P<common>{INDENTED}))?{EXAMPLES}"
 MONGOD = rf"{HEAD}\n(?P<rows>{INDENTED})\nAccepted without effect:\n(?P<ignored>{INDENTED})"
 
 
