@@ -6,7 +6,7 @@
 
 namespace terrane::access {
 
-// docs/reference/configuration.md explains them. 0: no limit.
+// docs/reference/settings.md explains them. 0: no limit.
 struct RequestLimits {
   int64_t max_requests = 10'000;
   int64_t max_requests_per_user = 0;

@@ -112,7 +112,7 @@ class Rules {
     Add<v1::VerifyCollectionRequest, v1::ChangeReplicaRequest, v1::ChangeMetadataNodeRequest>(
         action::kConfigureReplicas, Kind::kCommand);
     Add<v1::StepDownRequest>(action::kStepDown, Kind::kCommand);
-    Add<v1::FinishUpgradeRequest>(action::kFinishUpgrade, Kind::kCommand);
+    Add<v1::FinishUpgradeRequest, v1::UpgradeLibrariesRequest>(action::kFinishUpgrade, Kind::kCommand);
     Add<v1::SetSettingRequest>(action::kSetSetting, Kind::kCommand);
     Add<v1::GetCatalogRequest, v1::ReadChunksRequest, v1::SaveChunksRequest, v1::NoteBackupRequest>(action::kBackUp,
                                                                                                     Kind::kCommand);

@@ -1,4 +1,4 @@
-// What the settings of the cluster (docs/reference/configuration.md) ask of the balancer. Pure.
+// What the settings of the cluster (docs/reference/settings.md) ask of the balancer. Pure.
 #pragma once
 
 #include <chrono>

@@ -294,6 +294,10 @@ class GrpcClient : public Client {
                                                           CallOptions options) override {
     return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::FinishUpgrade, request, options);
   }
+  absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(const v1::UpgradeLibrariesRequest& request,
+                                                                CallOptions options) override {
+    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::UpgradeLibraries, request, options);
+  }
 
   absl::StatusOr<int64_t> Check(v1::CheckRequest request, const std::function<void(const v1::CheckEvent&)>& event,
                                 CallOptions options) override {
@@ -447,6 +451,10 @@ absl::StatusOr<v1::ChangeMetadataNodeResponse> Client::ChangeMetadataNode(const 
 
 absl::StatusOr<v1::FinishUpgradeResponse> Client::FinishUpgrade(const v1::FinishUpgradeRequest&, CallOptions) {
   return absl::UnimplementedError("this client has no FinishUpgrade");
+}
+
+absl::StatusOr<v1::UpgradeLibrariesResponse> Client::UpgradeLibraries(const v1::UpgradeLibrariesRequest&, CallOptions) {
+  return absl::UnimplementedError("this client has no UpgradeLibraries");
 }
 
 namespace {

@@ -271,6 +271,9 @@ class Client {
       const terrane::v1::ChangeMetadataNodeRequest& request, CallOptions options = {});
   virtual absl::StatusOr<terrane::v1::FinishUpgradeResponse> FinishUpgrade(
       const terrane::v1::FinishUpgradeRequest& request, CallOptions options = {});
+  // Takes one step. Call it again until the answer is `done`.
+  virtual absl::StatusOr<terrane::v1::UpgradeLibrariesResponse> UpgradeLibraries(
+      const terrane::v1::UpgradeLibrariesRequest& request, CallOptions options = {});
 
   // How many requests of this client were sent again so far, by the client itself or by the proxy. The proxy also
   // counts those that it held during a switch.

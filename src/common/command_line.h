@@ -1,6 +1,6 @@
 // The settings of a server process. Each setting is defined once and can be given as a flag (--max-hold 2s), in the
 // environment (TERRANE_MAX_HOLD=2s) or in the file that --config names (max-hold = "2s"). If there are several, the
-// flag wins, then the environment, then the file. A list is "a,b,c", or an array in the file. docs/reference/configuration.md
+// flag wins, then the environment, then the file. A list is "a,b,c", or an array in the file. docs/reference/settings.md
 // lists all settings.
 //
 // Use it on the main thread, before other threads start.

@@ -4,7 +4,7 @@
 //     page->Counter("terrane_shard_reads_total", "Requests that have read documents.", {{"shard", name}}, reads);
 //   });
 //
-// Names begin with terrane_ and end in their base unit. docs/operations/monitoring.md lists them.
+// Names begin with terrane_ and end in their base unit. docs/reference/metrics.md lists them.
 #pragma once
 
 #include <array>

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "common/error_kind.h"
 #include "common/status.h"
 #include "document/builder.h"
@@ -24,8 +25,41 @@ absl::StatusOr<Collation> Collation::Parse(ValueView spec) {
   }
   Collation collation;
   if (locale.AsString() == "simple") return collation;
-  TERRANE_ASSIGN_OR_RETURN(collation.collator_, IcuCollator::Of(spec.AsDocument()));
+  const std::optional<ValueView> given = FindDirect(spec.AsDocument(), "version");
+  const std::string_view version = given && given->type() == Type::kString ? given->AsString() : "";
+  uint32_t icu = 0;
+  collation.is_pinned_ =
+      version.starts_with(kPinnedIcuPrefix) && absl::SimpleAtoi(ToAbsl(version.substr(kPinnedIcuPrefix.size())), &icu);
+  const Libraries libraries = collation.is_pinned_ ? LibrariesWithIcu(icu) : UsualLibraries();
+  TERRANE_ASSIGN_OR_RETURN(collation.collator_, IcuCollator::Of(spec.AsDocument(), libraries));
   return collation;
+}
+
+absl::StatusOr<Collation> Collation::Pinned(Libraries libraries) const {
+  Collation pinned;
+  if (is_simple()) return pinned;
+  TERRANE_ASSIGN_OR_RETURN(pinned.collator_, IcuCollator::Of(collator_->spec(), libraries));
+  pinned.is_pinned_ = true;
+  return pinned;
+}
+
+Collation Collation::PinnedToIcu(uint32_t version) const {
+  return version == 0 || is_pinned_ ? *this : Pinned(LibrariesWithIcu(version)).value_or(*this);
+}
+
+std::string Collation::PinWithin(std::string_view filter, uint32_t version) {
+  if (version == 0 || !FindDirect(filter, kCollationOperator)) return std::string(filter);
+  Builder pinned;
+  for (const Field& field : Fields(filter)) {
+    // The parser of the filter reports a wrong one.
+    const Collation named = field.name == kCollationOperator ? Parse(field.value).value_or(Collation()) : Collation();
+    if (named.is_simple()) {
+      pinned.AppendElement(field.element);
+    } else {
+      pinned.Append(field.name, named.PinnedToIcu(version).Spec());
+    }
+  }
+  return pinned.Finish();
 }
 
 absl::StatusOr<Collation> Collation::FromBson(std::string_view spec) {
@@ -40,7 +74,8 @@ Collation Collation::OfFilter(std::string_view filter) {
 }
 
 Value Collation::Spec() const {
-  return {Type::kDocument, is_simple() ? Builder().Append("locale", "simple").Finish() : collator_->spec()};
+  if (is_simple()) return {Type::kDocument, Builder().Append("locale", "simple").Finish()};
+  return {Type::kDocument, is_pinned_ ? collator_->pinned_spec() : collator_->spec()};
 }
 
 std::string Collation::ToBson() const {

@@ -1,6 +1,7 @@
 // Compares texts as a dictionary does, and if wanted without regard to case or accents. docs/reference/filters.md lists the options.
 //
-// The order is ICU's. Indexes store sort keys, so they record a fingerprint of it.
+// The order is ICU's. Indexes store sort keys, so they record a fingerprint of it. Sort keys also travel between
+// processes, which may have two versions of ICU (libraries.h). A pinned collation names its version in all that it sends.
 //
 // A small value. Pure and thread-safe. Values must come from validated documents.
 #pragma once
@@ -10,6 +11,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
+#include "document/libraries.h"
 #include "document/sort_order.h"
 #include "document/value.h"
 
@@ -30,11 +32,18 @@ class Collation {
   static Collation OfFilter(std::string_view filter);
   Value Spec() const;
 
-  // Like Parse and Spec, for BSON that is not validated yet. Empty: simple.
+  // The same options with the ICU of these libraries.
+  absl::StatusOr<Collation> Pinned(Libraries libraries) const;
+  // The same by the version of ICU. Changes nothing if that is 0, or if the collation is pinned already.
+  Collation PinnedToIcu(uint32_t version) const;
+  // The same for the collation that valid BSON names in its field $collation.
+  static std::string PinWithin(std::string_view filter, uint32_t version);
+
+  // Like Parse and Spec, for BSON that is not validated yet. Empty: simple. ToBson is for storing, so it is never pinned.
   static absl::StatusOr<Collation> FromBson(std::string_view spec);
   std::string ToBson() const;
   bool is_simple() const { return collator_ == nullptr; }
-  friend bool operator==(Collation, Collation) = default;
+  friend bool operator==(Collation a, Collation b) { return a.collator_ == b.collator_; }
   uint64_t Fingerprint() const;
   // Whether a collation can matter for a value of this type.
   static bool MayHaveText(ValueView value) {
@@ -61,6 +70,7 @@ class Collation {
   void AppendFolded(ValueView value, std::string* out) const;
 
   const IcuCollator* collator_ = nullptr;
+  bool is_pinned_ = false;
 };
 
 }  // namespace terrane::document

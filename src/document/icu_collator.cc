@@ -1,13 +1,12 @@
 #include "document/icu_collator.h"
 
-#include <dlfcn.h>
-
 #include <algorithm>
 #include <array>
 #include <map>
 #include <mutex>
 #include <set>
 #include <span>
+#include <vector>
 
 #include "common/error_kind.h"
 #include "document/builder.h"
@@ -30,13 +29,13 @@ constexpr std::string_view kCollationVersion = "57.1";
 
 struct IcuLibrary {
   template <typename Function>
-  Function* Find(const std::string& name) {
-    void* const found = handle == nullptr ? nullptr : dlsym(handle, (name + "_" U_ICU_VERSION_SHORT).c_str());
+  Function* Find(std::string_view name) {
+    void* const found = FindInIcu(libraries, name);
     is_complete = is_complete && found != nullptr;
     return reinterpret_cast<Function*>(found);
   }
 
-  void* handle = dlopen("libicui18n.so." U_ICU_VERSION_SHORT, RTLD_NOW);
+  Libraries libraries;
   bool is_complete = true;
 #define TERRANE_ICU(member, name) decltype(name)* member = Find<decltype(name)>(#name)  // NOLINT: it declares `member`
   TERRANE_ICU(open, ucol_open);
@@ -51,9 +50,11 @@ struct IcuLibrary {
 #undef TERRANE_ICU
 };
 
-const IcuLibrary& Icu() {
-  static const IcuLibrary library;
-  return library;
+const IcuLibrary& IcuOf(Libraries libraries) {
+  static const IcuLibrary own{Libraries::kOwn};
+  if (libraries == Libraries::kOwn) return own;
+  static const IcuLibrary old{Libraries::kOld};
+  return old;
 }
 
 struct CollationOption {
@@ -97,12 +98,14 @@ const std::vector<CollationOption>& CollationOptions() {
 
 class OpenCollator final : public IcuCollator {
  public:
+  explicit OpenCollator(Libraries libraries) : icu_(IcuOf(libraries)) {}
+
   absl::Status Open(std::string_view spec) {
     const std::string locale(FindDirect(spec, "locale").value_or(ValueView()).AsString());
     UErrorCode error = U_ZERO_ERROR;
-    if (!locale.empty() && locale.size() < ULOC_FULLNAME_CAPACITY) collator_.reset(Icu().open(locale.c_str(), &error));
+    if (!locale.empty() && locale.size() < ULOC_FULLNAME_CAPACITY) collator_.reset(icu_.open(locale.c_str(), &error));
     // ICU takes the nearest locale that it has.
-    const char* const taken = collator_ ? Icu().locale(collator_.get(), ULOC_VALID_LOCALE, &error) : nullptr;
+    const char* const taken = collator_ ? icu_.locale(collator_.get(), ULOC_VALID_LOCALE, &error) : nullptr;
     if (taken == nullptr || locale != taken || locale == "root")
       return InvalidArgument("collation: there is no locale '", locale.substr(0, 100),
                              "'; \"en\" suits most languages");
@@ -114,22 +117,25 @@ class OpenCollator final : public IcuCollator {
     Builder all = Builder().Append("locale", locale);
     for (const CollationOption& option : CollationOptions())
       TERRANE_RETURN_IF_ERROR(Set(option, FindDirect(spec, option.name).value_or(ValueView()), &all));
-    spec_ = all.Append("version", kCollationVersion).Finish();
+    const std::string options = all.Finish();
+    spec_ = WithVersion(options, kCollationVersion);
+    pinned_spec_ = WithVersion(options, StrCat(kPinnedIcuPrefix, IcuVersionOf(icu_.libraries)));
     return absl::OkStatus();
   }
 
   const std::string& spec() const override { return spec_; }
+  const std::string& pinned_spec() const override { return pinned_spec_; }
 
   std::string SortKey(std::string_view text) const override {
     std::u16string wide(text.size() + 1, u'\0');
     int32_t length = 0;
     UErrorCode error = U_ZERO_ERROR;
-    Icu().from_utf8(wide.data(), static_cast<int32_t>(wide.size()), &length, text.data(),
-                    static_cast<int32_t>(text.size()), 0xFFFD, nullptr, &error);
+    icu_.from_utf8(wide.data(), static_cast<int32_t>(wide.size()), &length, text.data(),
+                   static_cast<int32_t>(text.size()), 0xFFFD, nullptr, &error);
     std::string key(2 * text.size() + 8, '\0');
     for (size_t room = 0; room < key.size();) {
       room = key.size();
-      key.resize(static_cast<size_t>(Icu().sort_key(
+      key.resize(static_cast<size_t>(icu_.sort_key(
           collator_.get(), wide.data(), length, reinterpret_cast<uint8_t*>(key.data()), static_cast<int32_t>(room))));
     }
     if (!key.empty()) key.pop_back();  // its NUL
@@ -138,17 +144,23 @@ class OpenCollator final : public IcuCollator {
 
   uint64_t Fingerprint() const override {
     std::array<uint8_t, U_MAX_VERSION_LENGTH> version{};
-    Icu().version(collator_.get(), version.data());
+    icu_.version(collator_.get(), version.data());
     return HashValue(Value::Binary(std::string(version.begin(), version.end()) +
                                    SortKey("aZ 9-\u00e9\u00df\u0436\u4e2d\U0001f600")));
   }
 
  private:
+  static std::string WithVersion(std::string_view options, std::string_view version) {
+    Builder spec;
+    for (const Field& field : Fields(options)) spec.AppendElement(field.element);
+    return spec.Append("version", version).Finish();
+  }
+
   // Without a value, the option stays as the locale has it.
   absl::Status Set(const CollationOption& option, ValueView given, Builder* all) {
     UErrorCode error = U_ZERO_ERROR;
     const bool is_attribute = option.attribute != kMaxVariable;
-    const int usual = is_attribute ? Icu().get(collator_.get(), option.attribute, &error) : option.values[0].second;
+    const int usual = is_attribute ? icu_.get(collator_.get(), option.attribute, &error) : option.values[0].second;
     const auto chosen = std::ranges::find_if(option.values, [&](const std::pair<Value, int>& one) {
       return given.type() == Type::kNull ? one.second == usual : Equal(one.first, given);
     });
@@ -157,35 +169,51 @@ class OpenCollator final : public IcuCollator {
       return Invalid(has_type ? ErrorKind::kNone : ErrorKind::kWrongType, "collation: the option '", option.name,
                      "' cannot have this value");
     }
-    is_attribute ? Icu().set(collator_.get(), option.attribute, static_cast<UColAttributeValue>(chosen->second), &error)
-                 : Icu().set_max_variable(collator_.get(), static_cast<UColReorderCode>(chosen->second), &error);
+    is_attribute ? icu_.set(collator_.get(), option.attribute, static_cast<UColAttributeValue>(chosen->second), &error)
+                 : icu_.set_max_variable(collator_.get(), static_cast<UColReorderCode>(chosen->second), &error);
     all->Append(option.name, chosen->first);
     return error > U_ZERO_ERROR ? InvalidArgument("collation: ICU refuses the option '", option.name, "'")
                                 : absl::OkStatus();
   }
 
-  std::unique_ptr<UCollator, decltype(IcuLibrary::close)> collator_{nullptr, Icu().close};
+  const IcuLibrary& icu_;
+  std::unique_ptr<UCollator, decltype(IcuLibrary::close)> collator_{nullptr, icu_.close};
   std::string spec_;
+  std::string pinned_spec_;
+};
+
+// Those of one version of ICU.
+struct KnownCollators {
+  std::mutex mutex;
+  std::vector<std::unique_ptr<OpenCollator>> owned;
+  std::map<std::string, const IcuCollator*, std::less<>> by_spec;  // usual and pinned
 };
 
 }  // namespace
 
-absl::StatusOr<const IcuCollator*> IcuCollator::Of(std::string_view spec) {
-  static std::mutex mutex;
-  static auto& known = *new std::map<std::string, std::unique_ptr<OpenCollator>, std::less<>>;
-  if (std::lock_guard lock(mutex); known.contains(spec)) return known.find(spec)->second.get();
-  if (!Icu().is_complete) return FailedPrecondition("collations need the package libicu" U_ICU_VERSION_SHORT);
-  auto opened = std::make_unique<OpenCollator>();
+absl::StatusOr<const IcuCollator*> IcuCollator::Of(std::string_view spec, Libraries libraries) {
+  static auto& all = *new std::array<KnownCollators, 2>;
+  if (IcuVersionOf(libraries) == IcuVersionOf(Libraries::kOwn)) libraries = Libraries::kOwn;
+  KnownCollators& known = all[static_cast<size_t>(libraries)];
+  if (const std::lock_guard lock(known.mutex); known.by_spec.contains(spec)) return known.by_spec.find(spec)->second;
+  if (!IcuOf(libraries).is_complete)
+    return FailedPrecondition("collations need the package libicu" U_ICU_VERSION_SHORT);
+  auto opened = std::make_unique<OpenCollator>(libraries);
   TERRANE_RETURN_IF_ERROR(opened->Open(spec));
-  const std::string all = opened->spec();
-  std::lock_guard lock(mutex);
+  const IcuCollator* const own =
+      libraries == Libraries::kOld ? Of(opened->spec(), Libraries::kOwn).value_or(nullptr) : nullptr;
+  const std::lock_guard lock(known.mutex);
+  if (const auto found = known.by_spec.find(opened->spec()); found != known.by_spec.end()) return found->second;
   // Stored indexes name all options, and must always open.
-  if (known.size() >= kMostCollations && !known.contains(all) && spec != all)
+  if (known.owned.size() >= kMostCollations && spec != opened->spec())
     return InvalidArgument("this process has met ", kMostCollations, " different collations, which is the limit");
-  return known.try_emplace(all, std::move(opened)).first->second.get();
+  const IcuCollator* const chosen = own != nullptr && own->Fingerprint() == opened->Fingerprint() ? own : opened.get();
+  known.by_spec[opened->spec()] = known.by_spec[opened->pinned_spec()] = chosen;
+  known.owned.push_back(std::move(opened));
+  return chosen;
 }
 #else
-absl::StatusOr<const IcuCollator*> IcuCollator::Of(std::string_view) {
+absl::StatusOr<const IcuCollator*> IcuCollator::Of(std::string_view, Libraries) {
   return FailedPrecondition("to use collations within this program, build it with the package libicu-dev");
 }
 #endif

@@ -1,7 +1,7 @@
 // Decides what is wrong with replicas that answer, and what helps. Pure.
 //
 // A busy machine has a slow sync or a moment of lag now and then. So such ailments count only when they last, and then
-// until they have been gone for some seconds. docs/operations/monitoring.md lists the limits.
+// until they have been gone for some seconds. docs/reference/status.md lists the limits.
 #pragma once
 
 #include <cstdint>

@@ -47,8 +47,10 @@ std::vector<v1::ProxyInfo> ProxyRegistry::List() const {
   return list;
 }
 
-v1::ProxyInfo DescribeProxy(const std::string& endpoint, uint32_t feature_level, const std::string& peer) {
+v1::ProxyInfo DescribeProxy(const std::string& endpoint, uint32_t feature_level, const std::string& peer,
+                            uint32_t icu) {
   v1::ProxyInfo proxy;
+  proxy.set_icu(icu);
   proxy.set_feature_level(LevelFrom(feature_level));
   const std::string host = endpoint.empty() ? "" : HostOf(endpoint);
   if (endpoint.empty()) {

@@ -44,6 +44,7 @@ class ProxyRegistry {
 
 // What a proxy says about itself in its request for routes. `peer` is the address from which it is connected, as gRPC
 // writes it; it replaces the host of a proxy that listens on all interfaces.
-v1::ProxyInfo DescribeProxy(const std::string& endpoint, uint32_t feature_level, const std::string& peer);
+v1::ProxyInfo DescribeProxy(const std::string& endpoint, uint32_t feature_level, const std::string& peer,
+                            uint32_t icu = 0);
 
 }  // namespace terrane::metadata

@@ -1,4 +1,4 @@
-// The settings of a cluster and their allowed values (docs/reference/configuration.md). Pure.
+// The settings of a cluster and their allowed values (docs/reference/settings.md). Pure.
 #pragma once
 
 #include <map>

@@ -1,4 +1,4 @@
-// How many moves may run, and how fast. The settings of the cluster (docs/reference/configuration.md) change this at any time. Pure.
+// How many moves may run, and how fast. The settings of the cluster (docs/reference/settings.md) change this at any time. Pure.
 #pragma once
 
 #include <chrono>

@@ -276,6 +276,27 @@ absl::StatusOr<Pipeline> Pipeline::After(const Pipeline& first) const {
   return WithSteps(std::move(steps));
 }
 
+std::string Pipeline::PinCollations(std::string bson, uint32_t icu) {
+  if (icu == 0 || bson.find(document::kCollationOperator) == std::string::npos ||
+      !document::ValidateStructure(bson).ok())
+    return bson;
+  Builder stages;
+  for (const Field& stage : Fields(bson)) {
+    if (stage.value.type() != Type::kDocument) return bson;
+    Builder pinned;
+    for (const std::string own = document::Collation::PinWithin(stage.value.AsDocument(), icu);
+         const Field& field : Fields(own)) {
+      if (field.name == "$match" && field.value.type() == Type::kDocument) {
+        pinned.AppendDocument(field.name, document::Collation::PinWithin(field.value.AsDocument(), icu));
+      } else {
+        pinned.AppendElement(field.element);
+      }
+    }
+    stages.Append(stage.name, pinned);
+  }
+  return stages.Finish();
+}
+
 bool Pipeline::NamesCollation(std::string_view bson) {
   for (const Field& stage : Fields(bson)) {
     if (CollationIn(stage.value)) return true;

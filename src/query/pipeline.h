@@ -68,6 +68,8 @@ class Pipeline {
   absl::StatusOr<Pipeline> After(const Pipeline& first) const;
   // Whether validated stages have the element $collation, even a simple one.
   static bool NamesCollation(std::string_view bson);
+  // The stages, with their collations pinned to this version of ICU (document/collation.h). They need not be validated.
+  static std::string PinCollations(std::string bson, uint32_t icu);
   // The same pipeline with a collation, unless it has one already.
   absl::StatusOr<Pipeline> WithCollation(document::Collation collation) const;
   document::Collation collation() const { return collation_; }

@@ -22,6 +22,7 @@
 #include "common/machine_cores.h"
 #include "common/region_names.h"
 #include "common/version.h"
+#include "document/libraries.h"
 #include "geo/library.h"
 #include "rpc/address_map.h"
 #include "rpc/peer_bindings.h"
@@ -176,6 +177,8 @@ void CommonSettings::Define(CommandLine* line) {
             "host:port for /healthz, /ready, /metrics and, with a proxy, the web console; or off");
   line->Add("http-names", &http_names,
             "Further host names at which browsers reach a console without TLS: db.example.com,*.example.org");
+  line->Add("old-libraries", &old_libraries,
+            "Directory with the ICU or Snowball that has made the indexes, until terrane upgrade libraries");
   line->Add("stop-grace", &stop_grace, "After SIGTERM, how long running requests of clients may take to end");
   line->Add("address-map", &address_map, "Connect to the second address instead of the first: host:port=host:port,...");
   line->Add("test-clock-offset", &test_clock_offset, "For tests: how far the wall clock of this process is ahead");
@@ -297,6 +300,10 @@ int Serve(const std::string& program, const CommonSettings& settings,
   absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
   absl::StatusOr<LogLevel> level = ParseLogLevel(settings.log_level);
   if (!level.ok()) return Fail(program, Annotate(level.status(), "--log-level"));
+  if (!settings.old_libraries.empty()) {
+    if (absl::Status status = document::LoadOldLibraries(settings.old_libraries); !status.ok())
+      return Fail(program, Annotate(status, "--old-libraries"));
+  }
   if (absl::Status status = CheckGivenCores(); !status.ok()) return Fail(program, status);
   if (absl::Status status = rpc::SetAddressMap(settings.address_map); !status.ok()) {
     return Fail(program, Annotate(status, "--address-map"));

@@ -20,7 +20,7 @@
 
 namespace terrane::server {
 
-// Settings of every process. docs/reference/configuration.md describes them.
+// Settings of every process. docs/reference/settings.md describes them.
 struct CommonSettings {
   std::string directory;
   std::string listen = "127.0.0.1:0";
@@ -28,6 +28,7 @@ struct CommonSettings {
   std::string log_level = "info";
   std::string log_file;
   std::string region;
+  std::string old_libraries;  // a directory; empty: none
   rpc::TlsFiles tls;
   std::string tls_peers;  // see rpc::PeerBindings
   bool insecure = false;

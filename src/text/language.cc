@@ -1,7 +1,5 @@
 #include "text/language.h"
 
-#include <libstemmer.h>
-
 #include <map>
 #include <memory>
 #include <new>
@@ -12,6 +10,7 @@
 #include "common/status.h"
 #include "document/utf8.h"
 #include "stop_words.h"
+#include "text/word_functions.h"
 
 namespace terrane::text {
 
@@ -31,24 +30,31 @@ Language::Language(std::string name, std::string code, std::string_view stop_wor
     stop_words_.emplace(word.data(), word.size());
 }
 
-std::span<const Language> Language::All() {
-  static const auto* const all =
-      new std::vector<Language>{{"english", "en", kStopWordsEN},      {"danish", "da", kStopWordsDA},
-                                {"dutch", "nl", kStopWordsNL},        {"finnish", "fi", kStopWordsFI},
-                                {"french", "fr", kStopWordsFR},       {"german", "de", kStopWordsDE},
-                                {"hungarian", "hu", kStopWordsHU},    {"italian", "it", kStopWordsIT},
-                                {"norwegian", "nb", kStopWordsNO},    {"portuguese", "pt", kStopWordsPT},
-                                {"romanian", "ro", kStopWordsRO},     {"russian", "ru", kStopWordsRU},
-                                {"spanish", "es", kStopWordsES},      {"swedish", "sv", kStopWordsSV},
-                                {"turkish", "tr", kTurkishStopWords}, {"none", "none", ""}};
-  return *all;
+const std::vector<Language>* Language::MakeAll(document::Libraries libraries) {
+  auto* const all = new std::vector<Language>{{"english", "en", kStopWordsEN},      {"danish", "da", kStopWordsDA},
+                                              {"dutch", "nl", kStopWordsNL},        {"finnish", "fi", kStopWordsFI},
+                                              {"french", "fr", kStopWordsFR},       {"german", "de", kStopWordsDE},
+                                              {"hungarian", "hu", kStopWordsHU},    {"italian", "it", kStopWordsIT},
+                                              {"norwegian", "nb", kStopWordsNO},    {"portuguese", "pt", kStopWordsPT},
+                                              {"romanian", "ro", kStopWordsRO},     {"russian", "ru", kStopWordsRU},
+                                              {"spanish", "es", kStopWordsES},      {"swedish", "sv", kStopWordsSV},
+                                              {"turkish", "tr", kTurkishStopWords}, {"none", "none", ""}};
+  for (Language& language : *all) language.functions_ = &WordFunctions::Of(libraries);
+  return all;
 }
 
-absl::StatusOr<const Language*> Language::Named(std::string_view name) {
+std::span<const Language> Language::All(document::Libraries libraries) {
+  static const auto* const own = MakeAll(document::Libraries::kOwn);
+  if (libraries == document::Libraries::kOwn) return *own;
+  static const auto* const old = MakeAll(document::Libraries::kOld);
+  return *old;
+}
+
+absl::StatusOr<const Language*> Language::Named(std::string_view name, document::Libraries libraries) {
   constexpr size_t kLongestName = 40;
   name = document::Utf8Prefix(name, kLongestName);
   const std::string lower = absl::AsciiStrToLower(ToAbsl(name));
-  for (const Language& language : All()) {
+  for (const Language& language : All(libraries)) {
     if (language.name_ == lower || language.code_ == lower) return &language;
   }
   return InvalidArgument("the language '", name, "' is not supported");
@@ -58,13 +64,13 @@ std::string Language::Stem(std::string_view word) const {
   if (name_ == "none") return std::string(word);
   thread_local std::map<const Language*, std::shared_ptr<sb_stemmer>> stemmers;
   std::shared_ptr<sb_stemmer>& stemmer = stemmers[this];
-  if (stemmer == nullptr) stemmer.reset(sb_stemmer_new(name_.c_str(), "UTF_8"), sb_stemmer_delete);
+  if (stemmer == nullptr) stemmer.reset(functions_->new_stemmer(name_.c_str(), "UTF_8"), functions_->delete_stemmer);
   const sb_symbol* const stem = stemmer == nullptr
                                     ? nullptr
-                                    : sb_stemmer_stem(stemmer.get(), reinterpret_cast<const sb_symbol*>(word.data()),
-                                                      static_cast<int>(word.size()));
+                                    : functions_->stem(stemmer.get(), reinterpret_cast<const sb_symbol*>(word.data()),
+                                                       static_cast<int>(word.size()));
   if (stem == nullptr) throw std::bad_alloc();
-  return {reinterpret_cast<const char*>(stem), static_cast<size_t>(sb_stemmer_length(stemmer.get()))};
+  return {reinterpret_cast<const char*>(stem), static_cast<size_t>(functions_->length_of_stem(stemmer.get()))};
 }
 
 }  // namespace terrane::text

@@ -23,8 +23,8 @@ class TextCollector {
   // An object may name the language of all that is in it.
   absl::Status AddObject(std::string_view object, const std::string& prefix, const Language* language) {
     if (const std::optional<ValueView> name = document::FindDirect(object, fields_.language_field)) {
-      const auto named =
-          name->type() == Type::kString ? Language::Named(name->AsString()) : InvalidArgument("it must be a string");
+      const auto named = name->type() == Type::kString ? Language::Named(name->AsString(), fields_.libraries)
+                                                       : InvalidArgument("it must be a string");
       if (!named.ok())
         return Invalid(ErrorKind::kBadLanguage, "language override in field '", prefix, fields_.language_field,
                        "': ", MessageOf(named.status()));
@@ -76,7 +76,7 @@ double ScoreIn(const WeightedText& text, const std::string& term, int count, int
 }  // namespace
 
 absl::StatusOr<std::vector<WeightedText>> TextsOf(const document::TextFields& fields, std::string_view document) {
-  TERRANE_ASSIGN_OR_RETURN(const Language* language, Language::Named(fields.language));
+  TERRANE_ASSIGN_OR_RETURN(const Language* language, Language::Named(fields.language, fields.libraries));
   std::vector<WeightedText> texts;
   TERRANE_RETURN_IF_ERROR(TextCollector(&fields, &texts).AddObject(document, "", language));
   return texts;

@@ -132,7 +132,7 @@ absl::StatusOr<std::shared_ptr<const document::TextSearch>> ParseSearch(document
   }
   if (!document::FindDirect(operand.AsDocument(), "$search")) return InvalidArgument("needs $search");
   if (search.size() > kLongestSearch) return InvalidArgument("$search has more than ", kLongestSearch, " bytes");
-  TERRANE_ASSIGN_OR_RETURN(const Language* named, Language::Named(language));
+  TERRANE_ASSIGN_OR_RETURN(const Language* named, Language::Named(language, fields.libraries));
   auto parsed = std::make_shared<const ParsedSearch>(fields, search, named, exactness);
   if (parsed->phrases() > kMostPhrases) return InvalidArgument("$search has more than ", kMostPhrases, " phrases");
   return parsed;

@@ -1,19 +1,19 @@
 #include "text/words.h"
 
-#include <unicode/normalizer2.h>
-#include <unicode/uchar.h>
 #include <unicode/unistr.h>
 #include <unicode/utf8.h>
 
 #include <algorithm>
 #include <array>
 #include <new>
+#include <utility>
 #include <vector>
 
 #include "absl/strings/ascii.h"
 #include "common/strings.h"
 #include "document/shard_key.h"
 #include "document/utf8.h"
+#include "text/word_functions.h"
 
 namespace terrane::text {
 
@@ -33,28 +33,33 @@ UChar32 TakeCharacter(std::string_view* text) {
   return character;
 }
 
-bool SeparatesWords(UChar32 character) {
+bool SeparatesWords(UChar32 character, const WordFunctions& unicode) {
   constexpr UProperty kProperties[] = {UCHAR_WHITE_SPACE, UCHAR_PATTERN_SYNTAX, UCHAR_DASH,
                                        UCHAR_HYPHEN,      UCHAR_QUOTATION_MARK, UCHAR_TERMINAL_PUNCTUATION};
-  return u_isalnum(character) == 0 &&
-         std::ranges::any_of(kProperties, [&](UProperty one) { return u_hasBinaryProperty(character, one) != 0; });
+  return unicode.is_alphanumeric(character) == 0 &&
+         std::ranges::any_of(kProperties, [&](UProperty one) { return unicode.has_property(character, one) != 0; });
 }
 
-void AppendWithoutAccents(UChar32 character, icu::UnicodeString* out) {
-  const auto is_accent = [](UChar32 one) { return u_hasBinaryProperty(one, UCHAR_DIACRITIC) != 0; };
+void AppendWithoutAccents(UChar32 character, const WordFunctions& unicode, icu::UnicodeString* out) {
+  const auto is_accent = [&](UChar32 one) { return unicode.has_property(one, UCHAR_DIACRITIC) != 0; };
   if (is_accent(character)) return;
   UErrorCode error = U_ZERO_ERROR;
-  const icu::Normalizer2* const composer = icu::Normalizer2::getNFCInstance(error);
+  const UNormalizer2* const composer = unicode.composer(&error);
   if (composer == nullptr) throw std::bad_alloc();
-  icu::UnicodeString parts, kept;
-  if (composer->getDecomposition(character, parts) == 0) {
+  constexpr int32_t kRoom = 32;  // no character has so many parts
+  std::array<UChar, kRoom> units{};
+  const int32_t length = unicode.decompose(composer, character, units.data(), kRoom, &error);
+  if (length < 0) {
     out->append(character);
     return;
   }
+  const icu::UnicodeString parts(units.data(), length);
+  icu::UnicodeString kept;
   for (int32_t i = 0; i < parts.length(); i = parts.moveIndex32(i, 1)) {
     if (!is_accent(parts.char32At(i))) kept.append(parts.char32At(i));
   }
-  out->append(composer->normalize(kept, error));
+  const UChar* const bare = std::as_const(kept).getBuffer();
+  out->append(units.data(), 0, unicode.normalize(composer, bare, kept.length(), units.data(), kRoom, &error));
 }
 
 // Empty for a stop word that is ignored.
@@ -102,12 +107,12 @@ std::string Folded(std::string_view text, const Language& language, Exactness ex
                                       : absl::ascii_tolower(static_cast<unsigned char>(character));
       continue;
     }
-    if (!exactness.letter_case) character = u_foldCase(character, options);
+    if (!exactness.letter_case) character = language.functions().fold_case(character, options);
     icu::UnicodeString kept;
     if (exactness.accents) {
       kept.append(character);
     } else {
-      AppendWithoutAccents(character, &kept);
+      AppendWithoutAccents(character, language.functions(), &kept);
     }
     kept.toUTF8String(folded);
   }
@@ -117,14 +122,15 @@ std::string Folded(std::string_view text, const Language& language, Exactness ex
 std::string_view Terms::NextWord() {
   static const auto ascii = [] {
     std::array<bool, kAsciiEnd> separates{};
-    for (UChar32 character = 0; character < kAsciiEnd; ++character) separates[character] = SeparatesWords(character);
+    for (UChar32 character = 0; character < kAsciiEnd; ++character)
+      separates[character] = SeparatesWords(character, WordFunctions());
     return separates;
   }();
   const std::string_view begin = rest_;
   while (!rest_.empty()) {
     const size_t size = begin.size() - rest_.size();
     const UChar32 character = TakeCharacter(&rest_);
-    const bool separates = character < kAsciiEnd ? ascii[character] : SeparatesWords(character);
+    const bool separates = character < kAsciiEnd ? ascii[character] : SeparatesWords(character, language_.functions());
     if (separates && (character != '\'' || !language_.is_english())) return begin.substr(0, size);
   }
   return begin;

@@ -122,7 +122,7 @@ void JudgeQueries(const document::ShardKeyPattern& key, const QueryList& queries
 }
 
 bool IsUniqueIndex(const v1::Index& index) {
-  return index.unique() && index.state() != v1::Index::FAILED;
+  return index.unique() && index.state() != v1::Index::FAILED && index.variant() == v1::Index::NO_VARIANT;
 }
 
 bool NamesId(const v1::QueryShape::Conditions& conditions) {

@@ -66,8 +66,9 @@ void AddUnused(const ClusterTally& sum, const v1::Collection& collection, v1::Li
   for (const v1::Index& index : collection.indexes()) {
     const bool works_alone = index.unique() || index.prepare_unique() || index.has_expire_after_seconds() ||
                              index.name() == "_id_" || document::IsTimeIndex(collection.options(), index.name());
-    if (works_alone || index.hidden() || index.state() != v1::Index::READY ||
-        sum.tally().uses().contains({collection.id(), index.id()}) || list->unused_size() >= kMostUnused)
+    if (works_alone || index.hidden() || index.variant() != v1::Index::NO_VARIANT ||
+        index.state() != v1::Index::READY || sum.tally().uses().contains({collection.id(), index.id()}) ||
+        list->unused_size() >= kMostUnused)
       continue;
     v1::UnusedIndex& unused = *list->add_unused();
     unused.set_collection(collection.name());

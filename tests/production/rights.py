@@ -52,7 +52,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
               "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
-               "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/PauseMigration "
+               "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/UpgradeLibraries Cluster/PauseMigration "
                "Placement/MergeChunks Placement/PinChunk Placement/SetZone Placement/TagShard Placement/DrainShards "
                "Placement/ConsolidateShards Placement/RemoveShard Nodes/Retire Nodes/Maintain Placement/ConfigureBalancing "
                "Cluster/SetSetting Cluster/Check Users/Create Users/Update Users/Drop Users/List Backups/GetCatalog "

@@ -73,6 +73,7 @@ MONITOR = LOOKS_AT_CLUSTER + """Collections/ListIndexes Workload/ListIndexUses W
     shardingState getShardMap getShardVersion replSetGetConfig """
 MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNode Cluster/ChangeReplica Cluster/DecideMigration
     Cluster/FinishUpgrade Cluster/MoveChunk Cluster/PauseMigration Cluster/SetSetting Cluster/SplitChunk Cluster/StepDown Cluster/Verify
+    Cluster/UpgradeLibraries
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
     Placement/DrainShards Placement/MergeChunks Placement/PinChunk Placement/RemoveShard Placement/SetZone Placement/TagShard
     Placement/ConfigureBalancing Placement/SpreadCollection addShard removeShard addShardToZone removeShardFromZone

@@ -139,5 +139,17 @@ TEST_F(WriteRouterTest, OneRequestCoversAllChunksOfAShardUnlessItIsOrdered) {
   EXPECT_EQ(Batch(lane, /*ordered=*/false), "013") << "an older shard takes named documents of one chunk";
 }
 
+TEST(WritePlanTest, AResumeTokenStillFitsWhenTheClusterHasChangedItsIcu) {
+  const ListedStatement all{
+      .filter = R"({"name": "ann", "$collation": {"locale": "sv"}})", .update = R"({"$inc": {"n": 1}})", .multi = true};
+  OpenCollection collection;
+  Write before, after;
+  ASSERT_TRUE(PlanWrite({collection, v1::EXTENDED_JSON, 1}, all, std::nullopt, &before).ok());
+  collection.icu = document::IcuVersionOf(document::Libraries::kOwn);
+  ASSERT_TRUE(PlanWrite({collection, v1::EXTENDED_JSON, 1}, all, std::nullopt, &after).ok());
+  EXPECT_NE(before.statement.options().collation(), after.statement.options().collation());
+  EXPECT_EQ(before.checksum, after.checksum);
+}
+
 }  // namespace
 }  // namespace terrane::proxy

@@ -168,11 +168,13 @@ absl::Status IndexKey::AddPart(const Field& field, std::string_view wildcard_pro
 
 absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std::string_view filter,
                                          std::string_view collation, std::string_view wildcard_projection,
-                                         std::string_view search_options) {
+                                         std::string_view search_options, Libraries libraries) {
   TERRANE_RETURN_IF_ERROR(Annotate(ValidateStrictStructure(key), "index key"));
   IndexKey index;
   index.sparse_ = sparse;
-  TERRANE_ASSIGN_OR_RETURN(index.collation_, Collation::FromBson(collation));
+  index.text_.libraries = libraries;
+  TERRANE_ASSIGN_OR_RETURN(const Collation named, Collation::FromBson(collation));
+  TERRANE_ASSIGN_OR_RETURN(index.collation_, named.Pinned(libraries));
   if (!index.collation_.is_simple()) index.format_ = kOptionsIndexFormat;
   for (const Field& field : Fields(key)) TERRANE_RETURN_IF_ERROR(index.AddPart(field, wildcard_projection));
   if (index.parts_.empty()) return InvalidArgument("an index needs at least one field");

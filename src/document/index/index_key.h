@@ -81,12 +81,21 @@ class IndexKey {
   // kInvalidArgument names the field or operator.
   static absl::StatusOr<IndexKey> Parse(std::string_view key, bool sparse = false, std::string_view filter = "",
                                         std::string_view collation = "", std::string_view wildcard_projection = "",
-                                        std::string_view search_options = "");
+                                        std::string_view search_options = "", Libraries libraries = UsualLibraries());
   // For a v1::Index.
   template <typename Definition>
-  static absl::StatusOr<IndexKey> Of(const Definition& index) {
+  static absl::StatusOr<IndexKey> Of(const Definition& index, Libraries libraries) {
     return Parse(index.key(), index.sparse(), index.filter(), index.collation(), index.wildcard_projection(),
-                 index.search_options());
+                 index.search_options(), libraries);
+  }
+  // The same with the libraries that give its fingerprint, if this process has them.
+  template <typename Definition>
+  static absl::StatusOr<IndexKey> Of(const Definition& index) {
+    if (UsualLibraries() == Libraries::kOld) {
+      absl::StatusOr<IndexKey> old = Of(index, Libraries::kOld);
+      if (old.ok() && old->Fingerprint() == index.fingerprint()) return old;
+    }
+    return Of(index, Libraries::kOwn);
   }
   // Gives that v1::Index its key and search options as MongoDB lists them.
   template <typename Definition>

@@ -163,7 +163,7 @@ std::optional<size_t> IndexKey::GeoPartOf(std::string_view path) const {
 }
 
 uint64_t IndexKey::Fingerprint() const {
-  if (kind_ == Kind::kText && text_library != nullptr) return text_library->fingerprint();
+  if (kind_ == Kind::kText && text_library != nullptr) return text_library->fingerprint(text_.libraries);
   const bool has_geometry = format_ == kSearchIndexFormat;  // in its key or its filter
   return collation_.Fingerprint() ^ (has_geometry && geo_library != nullptr ? geo_library->fingerprint() : 0);
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/libraries.h"
 #include "document/value.h"
 
 namespace terrane::document {
@@ -19,6 +20,7 @@ struct TextFields {
   std::map<std::string, int32_t, std::less<>> weights;  // by path; "$**" stands for all others
   std::string language = "english";
   std::string language_field = "language";
+  Libraries libraries = Libraries::kOwn;
 };
 
 struct ScoredTerm {
@@ -44,7 +46,7 @@ struct TextLibrary {
   // Sorted. kInvalidArgument: the document names an unknown language.
   absl::StatusOr<std::vector<ScoredTerm>> (*terms_of)(const TextFields& fields, std::string_view document);
   absl::StatusOr<std::shared_ptr<const TextSearch>> (*parse)(ValueView operand, const TextFields& fields);
-  uint64_t (*fingerprint)();
+  uint64_t (*fingerprint)(Libraries libraries);
 };
 
 // A program sets it before it starts a thread. Null: $text is refused, and text indexes can only be parsed.

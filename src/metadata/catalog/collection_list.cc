@@ -7,6 +7,7 @@
 #include "common/status.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/index_variants.h"
 
 namespace terrane::metadata {
 namespace {
@@ -79,7 +80,7 @@ absl::StatusOr<v1::ListCollectionsResponse> ListCollections(Node& node, const v1
       if (entry != nullptr && !State::IsListed(entry->record)) entry = state.FindCollection(entry->record.name());
       if (entry == nullptr) continue;
       v1::CollectionInfo& info = *response.add_collections() = std::move(sizes[id]);
-      *info.mutable_collection() = entry->record;
+      *info.mutable_collection() = WithoutVariants(entry->record);
       info.set_chunks(static_cast<int64_t>(entry->chunks.size()));
       AddSilentShards(*entry, reports, &info);
     }

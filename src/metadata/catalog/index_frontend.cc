@@ -16,6 +16,8 @@
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
+#include "metadata/state/index_variants.h"
+#include "routing/library_versions.h"
 #include "rpc/status.h"
 
 namespace terrane::metadata {
@@ -49,11 +51,11 @@ absl::Status CheckLibrariesOfReplicas(Node& node, rpc::ChannelPool* pool, const 
     const auto left = std::chrono::duration_cast<std::chrono::milliseconds>(deadline - node.clock()->Now());
     for (const ReplicaAnswer& answer : AskReplicas(pool, shard, std::min(kPatience, left / 4), question)) {
       if (!answer.report || !answer.report->refuses_index()) continue;
-      return FailedPrecondition(
-          "index ", index.name(), " cannot be created: replica ", answer.replica.replica_id(), " of shard ", name,
-          " at ", answer.replica.endpoint(), " has other libraries for it than metadata node ",
-          node.options().replica.value(),
-          ". Give all processes the same versions of ICU and Snowball; the portable archive has its own");
+      return FailedPrecondition("index ", index.name(), " cannot be created: replica ", answer.replica.replica_id(),
+                                " of shard ", name, " at ", answer.replica.endpoint(),
+                                " has other libraries for it than metadata node ", node.options().replica.value(),
+                                ". Give all processes the same versions of ICU and Snowball, or start the upgraded "
+                                "ones with --old-libraries");
     }
   }
   return absl::OkStatus();
@@ -82,7 +84,14 @@ absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view
   return bson.ok() ? bson : Annotate(bson.status(), what);
 }
 
-absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
+document::Libraries LibrariesOfCluster(const Node& node) {
+  if (document::UsualLibraries() == document::Libraries::kOwn) return document::Libraries::kOwn;
+  const v1::LibraryVersions used = node.Read([](const State& state) { return state.libraries(); });
+  return routing::AreSameLibraries(used, routing::OwnLibraryVersions()) ? document::Libraries::kOwn
+                                                                        : document::Libraries::kOld;
+}
+
+absl::StatusOr<v1::Index> CompleteIndex(v1::Index index, document::Libraries libraries) {
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_key(), ReadObject(index.key(), "key"));
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_filter(), ReadObject(index.filter(), "filter"));
   if (!index.filter().empty() && index.sparse()) return InvalidArgument("an index has a filter or is sparse, not both");
@@ -90,7 +99,7 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_wildcard_projection(),
                            ReadObject(index.wildcard_projection(), "wildcard_projection"));
   TERRANE_ASSIGN_OR_RETURN(*index.mutable_search_options(), ReadObject(index.search_options(), "search_options"));
-  TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key, document::IndexKey::Of(index));
+  TERRANE_ASSIGN_OR_RETURN(const document::IndexKey key, document::IndexKey::Of(index, libraries));
   index.set_collation(key.collation().ToBson());
   index.set_fingerprint(key.Fingerprint());
   key.Normalize(&index);
@@ -117,6 +126,7 @@ absl::StatusOr<v1::Index> CompleteIndex(v1::Index index) {
   index.clear_state();
   index.clear_problem();
   index.clear_global();
+  index.clear_variant();
   index.set_format(key.format());
   return index;
 }
@@ -149,21 +159,22 @@ absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std
 
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool* pool,
                                                     const v1::CreateIndexRequest& request, MonotonicTime deadline) {
-  TERRANE_ASSIGN_OR_RETURN(v1::Index index, CompleteIndex(request.index()));
+  const document::Libraries libraries = LibrariesOfCluster(node);
+  TERRANE_ASSIGN_OR_RETURN(v1::Index index, CompleteIndex(request.index(), libraries));
   std::shared_lock not_sharded_meanwhile(node.sharding_mutex());
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   const std::optional<v1::Collection> collection = Find(node, request.collection());
   if (!collection) return NoSuchCollection(node, request.collection());
   if (request.index().collation().empty() && !collection->options().collation().empty()) {
     index.set_collation(collection->options().collation());
-    TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index));
+    TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index, libraries));
   }
   TERRANE_RETURN_IF_ERROR(CheckUnique(node, *collection, index));
   const bool known =
       std::ranges::any_of(collection->indexes(), [&](const v1::Index& one) { return one.name() == index.name(); });
   // Terrane creates `_id_` and `_time_` by itself.
   const auto counts = [&](const v1::Index& one) {
-    return one.name() != "_id_" && !document::IsTimeIndex(collection->options(), one.name());
+    return one.name() != "_id_" && !document::IsTimeIndex(collection->options(), one.name()) && !IsVariant(one);
   };
   if (counts(index) && index.name() == collection->options().clustered_index())
     return rpc::WithReason(absl::AlreadyExistsError(StrCat("the clustered index has the name ", index.name())),
@@ -216,6 +227,7 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
       response.mutable_kind()->set_expire_after_seconds(options.expire_after_seconds());
   }
   for (const v1::Index& index : collection->indexes()) {
+    if (IsVariant(index)) continue;
     v1::IndexInfo* info = response.add_indexes();
     *info->mutable_index() = index;
     if ((index.state() != v1::Index::BUILDING && !LacksEntries(index)) || !progress) continue;

@@ -4,6 +4,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/clock.h"
+#include "document/libraries.h"
 #include "rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
@@ -29,6 +30,8 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
 // BSON, or the BSON of a JSON text.
 absl::StatusOr<std::string> ReadObject(const std::string& text, std::string_view what);
 // Checks the definition and fills in what the request may leave out.
-absl::StatusOr<v1::Index> CompleteIndex(v1::Index index);
+absl::StatusOr<v1::Index> CompleteIndex(v1::Index index, document::Libraries libraries = document::UsualLibraries());
+// Those for a new index.
+document::Libraries LibrariesOfCluster(const Node& node);
 
 }  // namespace terrane::metadata

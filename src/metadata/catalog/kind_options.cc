@@ -66,7 +66,8 @@ absl::Status CompleteKind(const v1::CollectionOptions& old, v1::CollectionOption
 }
 
 absl::StatusOr<std::vector<v1::Index>> TimeIndexesFor(const v1::CollectionOptions& old,
-                                                      const v1::CollectionOptions& changed, bool with_meta_index) {
+                                                      const v1::CollectionOptions& changed, bool with_meta_index,
+                                                      document::Libraries libraries) {
   const bool is_new = changed.has_time_series() && !old.has_time_series();
   // Only an index with the collection's collation gives its queries their order.
   const bool gets_collation = old.has_time_series() && changed.has_collation() && !old.has_collation();
@@ -83,7 +84,7 @@ absl::StatusOr<std::vector<v1::Index>> TimeIndexesFor(const v1::CollectionOption
   }
   for (v1::Index& index : indexes) {
     index.set_collation(changed.has_collation() ? changed.collation() : old.collation());
-    TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index));
+    TERRANE_ASSIGN_OR_RETURN(index, CompleteIndex(index, libraries));
   }
   return indexes;
 }

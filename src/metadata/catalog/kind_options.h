@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/libraries.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
@@ -13,6 +14,7 @@ absl::Status CompleteKind(const v1::CollectionOptions& old, v1::CollectionOption
 
 // The indexes that come with these completed changes.
 absl::StatusOr<std::vector<v1::Index>> TimeIndexesFor(const v1::CollectionOptions& old,
-                                                      const v1::CollectionOptions& changed, bool with_meta_index);
+                                                      const v1::CollectionOptions& changed, bool with_meta_index,
+                                                      document::Libraries libraries = document::UsualLibraries());
 
 }  // namespace terrane::metadata

@@ -192,12 +192,12 @@ absl::Status RefuseKindWithDocuments(Node& node, const v1::Collection& present, 
 
 template <typename Command>
 absl::Status SetOptionsOfCommand(const v1::Collection& present, const v1::ConfigureCollectionRequest& request,
-                                 Command* command) {
+                                 document::Libraries libraries, Command* command) {
   v1::CollectionOptions options = request.options();
   TERRANE_RETURN_IF_ERROR(CompleteOptions(present, request.create(), &options));
   if (options.ByteSizeLong() > 0) *command->mutable_options() = options;
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::Index> of_time,
-                           TimeIndexesFor(present.options(), options, request.meta_index()));
+                           TimeIndexesFor(present.options(), options, request.meta_index(), libraries));
   command->mutable_time_indexes()->Add(of_time.begin(), of_time.end());
   const bool is_view = options.has_view_on() || present.options().has_view_on();
   if (is_view || (!options.has_collation() && !(request.create() && options.has_capped_bytes())))
@@ -207,7 +207,7 @@ absl::Status SetOptionsOfCommand(const v1::Collection& present, const v1::Config
   index.set_key(UnshardedKey());
   index.set_unique(true);
   index.set_collation(options.collation());
-  TERRANE_ASSIGN_OR_RETURN(*command->mutable_id_index(), CompleteIndex(std::move(index)));
+  TERRANE_ASSIGN_OR_RETURN(*command->mutable_id_index(), CompleteIndex(std::move(index), libraries));
   return absl::OkStatus();
 }
 
@@ -218,7 +218,7 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
   v1::Collection none;
   none.set_name(request.name());
   v1::MetadataCommand::CreateUnsharded command;
-  TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(none, request, &command));
+  TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(none, request, LibrariesOfCluster(node), &command));
   v1::CreateUnshardedRequest create;
   create.set_name(request.name());
   create.set_request_id(request.request_id());
@@ -260,7 +260,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   configure.set_searched_revision(searched_revision);
   configure.set_always_announced(request.always_announced() && node.CheckLevel(kVersion02Level).ok());
 
-  TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(present, request, &configure));
+  TERRANE_RETURN_IF_ERROR(SetOptionsOfCommand(present, request, LibrariesOfCluster(node), &configure));
 
   if (configure.has_id_index() && present.options().collation().empty()) {
     TERRANE_ASSIGN_OR_RETURN(const v1::ChunkDigest digest, DigestOfUnsharded(node, request.name(), deadline));

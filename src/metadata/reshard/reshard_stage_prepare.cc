@@ -63,7 +63,7 @@ absl::Status ReshardStep::Prepare() {
         node_.Read([&](const State& state) { return LayOutChunks(state, record_.zones(), points, shards, &target); }));
   }
   if (const auto index = IdIndexOfTarget(carrier_, pattern); index && node_.CheckLevel(kVersion02Level).ok()) {
-    TERRANE_ASSIGN_OR_RETURN(*target.mutable_id_index(), CompleteIndex(*index));
+    TERRANE_ASSIGN_OR_RETURN(*target.mutable_id_index(), CompleteIndex(*index, LibrariesOfCluster(node_)));
   }
   return Advance(v1::Resharding::CREATING, std::move(target));
 }

@@ -148,7 +148,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         context, &executor_,
         [this, from = Revision(request->from_revision()), name = request->watcher(), in_parts = request->in_parts(),
          answerer = request->answerer(),
-         proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer())](
+         proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer(), request->icu())](
             std::shared_ptr<EventStream> stream) {
           // After the barrier, the first event is at least as new as anything that the subscriber has seen at other
           // nodes.

@@ -5,6 +5,7 @@
 #include "document/collection_kind.h"
 #include "document/value.h"
 #include "metadata/state/global_indexes.h"
+#include "metadata/state/index_variants.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -28,6 +29,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
     index->clear_global();
     index->clear_max_entries_bytes();
     index->clear_background();
+    index->clear_fingerprint();
   }
   return a.SerializeAsString() == b.SerializeAsString();
 }
@@ -58,8 +60,15 @@ absl::Status Transition::ChangeIndex(const v1::MetadataCommand::ConfigureCollect
   if (index == collection->mutable_indexes()->end())
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
                   StrCat(collection->name(), " has no index ", change.name()));
-  if (change.has_hidden()) index->set_hidden(change.hidden());
-  if (change.has_expire_after_seconds()) index->set_expire_after_seconds(change.expire_after_seconds());
+  if ((change.has_unique() || change.has_prepare_unique()) && HasVariant(*collection, change.name()))
+    return Refuse(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+        StrCat("terrane upgrade libraries is rebuilding the index ", change.name(), "; change it afterwards"));
+  for (v1::Index& one : *collection->mutable_indexes()) {
+    if (one.name() != change.name()) continue;
+    if (change.has_hidden()) one.set_hidden(change.hidden());
+    if (change.has_expire_after_seconds()) one.set_expire_after_seconds(change.expire_after_seconds());
+  }
   if (change.has_unique() && change.unique() != index->unique()) {
     // The shards have refused new duplicates since before the search. Any change in between may have interrupted that.
     if (change.unique() && (!index->prepare_unique() || command.searched_revision() != collection->schema_revision()))
@@ -132,7 +141,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
   const uint64_t revision = Change();
   if (index->state() == v1::Index::READY) NoteSchemaChange(record, v1::SchemaChange::DROP_INDEX, ChangeOfIndex(*index));
-  indexes->erase(index);
+  EraseIndexes(&record, [&command](const v1::Index& one) { return one.name() == command.name(); });
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());
   *out_.delta.add_collections() = *out_.result.mutable_collection() = record;
@@ -161,7 +170,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndIndexBuild& command
     if (!command.problem().empty()) entry->second.record.set_schema_revision(revision);
     index.set_state(command.problem().empty() ? v1::Index::READY : v1::Index::FAILED);
     index.set_problem(command.problem());
-    if (command.problem().empty())
+    if (command.problem().empty() && !IsVariant(index))
       NoteSchemaChange(entry->second.record, v1::SchemaChange::CREATE_INDEX, ChangeOfIndex(index));
     out_.collections.push_back(command.collection_id());
     // Proxies choose the order of unsorted matches by the indexes.

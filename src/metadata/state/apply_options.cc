@@ -42,12 +42,13 @@ absl::Status Transition::CheckMayShard(const v1::Collection& collection) {
 
 // Texts that are equal under a collation can lie on different shards.
 bool Transition::RelaxIdIndex(v1::Collection* collection) {
-  for (v1::Index& index : *collection->mutable_indexes()) {
+  bool has_changed = false;
+  for (v1::Index& index : *collection->mutable_indexes()) {  // it may have a variant
     if (index.name() != "_id_" || !index.unique() || index.collation().empty()) continue;
     index.clear_unique();
-    return true;
+    has_changed = true;
   }
-  return false;
+  return has_changed;
 }
 
 v1::Index& Transition::AddIndex(const v1::Index& index, v1::Collection* collection) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "document/shard_key.h"
+#include "metadata/state/index_variants.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -105,6 +106,9 @@ absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
   if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
   TERRANE_RETURN_IF_ERROR(CheckMayShard(collection));
   TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
+  if (std::ranges::any_of(collection.indexes(), IsVariant))
+    return refuse(
+        StrCat("terrane upgrade libraries is rebuilding indexes of ", collection.name(), "; finish it first"));
   if (!state_.lost_chunks_.empty()) return refuse("the chunks of a dead shard are being replaced; try again soon");
   for (const auto& [id, move] : state_.migrations_) {
     if (move.collection_id() != collection.id() || move.reversible_ms() == 0 ||

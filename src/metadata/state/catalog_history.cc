@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "metadata/state/index_variants.h"
+
 namespace terrane::metadata {
 namespace {
 
@@ -15,7 +17,7 @@ bool CatalogHistory::Concerns(const v1::MetadataCommand& command) {
   return command.has_collection_ready() || command.has_drop_collection() || command.has_rename_collection() ||
          command.has_shard_collection() || command.has_create_index() || command.has_drop_index() ||
          command.has_end_index_build() || command.has_configure_collection() || command.has_set_zone() ||
-         command.has_configure_balancing();
+         command.has_configure_balancing() || command.has_switch_libraries();
 }
 
 void CatalogHistory::Note(const v1::Collection& collection, uint64_t time) {
@@ -54,7 +56,7 @@ void CatalogHistory::Load(const v1::MetadataState& state) {
 v1::Collection AsInBackups(v1::Collection collection) {
   collection.clear_resharding();
   for (v1::Index& index : *collection.mutable_indexes()) index.clear_global();
-  return collection;
+  return WithoutVariants(std::move(collection));
 }
 
 }  // namespace terrane::metadata

@@ -136,6 +136,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kAdvanceGlobalIndex:
     case Command::kConfigureBalancing:
     case Command::kNoteRegions:
+    case Command::kChangeVariants:
+    case Command::kSwitchLibraries:
       return kVersion02Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

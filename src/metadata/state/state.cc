@@ -152,6 +152,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.note_failure_domain());
     case v1::MetadataCommand::kNoteRegions:
       return Apply(command.note_regions());
+    case v1::MetadataCommand::kChangeVariants:
+      return Apply(command.change_variants());
+    case v1::MetadataCommand::kSwitchLibraries:
+      return Apply(command.switch_libraries());
     case v1::MetadataCommand::kStartResharding:
       return Apply(command.start_resharding());
     case v1::MetadataCommand::kSteerResharding:
@@ -326,6 +330,7 @@ v1::RequestSettings State::SettingsForRequests() const {
   settings.set_write_concern(Setting(kWriteConcernSetting));
   if (int32_t ms = 0; absl::SimpleAtoi(Setting(kWriteTimeoutSetting), &ms)) settings.set_write_timeout_ms(ms);
   settings.set_write_locks(Setting(kWriteLocksSetting));
+  settings.set_icu(libraries_.icu());
   return settings;
 }
 
@@ -418,6 +423,8 @@ v1::MetadataState State::ToProto() const {
   proto.set_schemas_known_after(schemas_known_after_);
   proto.set_names_known_after(names_known_after_);
   catalog_history_.Save(&proto);
+  if (libraries_.icu() != 0) *proto.mutable_libraries() = libraries_;
+  proto.set_libraries_since_ms(libraries_since_ms_);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
@@ -466,6 +473,8 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   state.schemas_known_after_ = proto.schemas_known_after();
   state.names_known_after_ = proto.names_known_after();
   state.catalog_history_.Load(proto);
+  state.libraries_ = proto.libraries();
+  state.libraries_since_ms_ = proto.libraries_since_ms();
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;

@@ -137,6 +137,9 @@ class State {
   const access::CustomRoles& roles() const { return roles_; }
   // By the id of the shape.
   const std::map<std::string, v1::QueryBlock, std::less<>>& query_blocks() const { return query_blocks_; }
+  // As in v1::MetadataState.
+  const v1::LibraryVersions& libraries() const { return libraries_; }
+  int64_t libraries_since_ms() const { return libraries_since_ms_; }
   // All routes that proxies may see, as one event.
   v1::WatchEvent Routes() const;
   size_t chunk_count() const;
@@ -183,6 +186,8 @@ class State {
   uint64_t schemas_known_after_ = 0;
   uint64_t names_known_after_ = 0;
   CatalogHistory catalog_history_;  // from feature level 20 on
+  v1::LibraryVersions libraries_;
+  int64_t libraries_since_ms_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;

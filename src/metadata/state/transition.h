@@ -85,6 +85,9 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::EndIndexBuild& command);
   absl::Status Apply(const v1::MetadataCommand::AdvanceGlobalIndex& command);
   absl::Status Apply(const v1::MetadataCommand::ConfigureBalancing& command);
+  // apply_libraries.cc
+  absl::Status Apply(const v1::MetadataCommand::ChangeVariants& command);
+  absl::Status Apply(const v1::MetadataCommand::SwitchLibraries& command);
   // apply_users.cc
   absl::Status Apply(const v1::MetadataCommand::CreateUser& command);
   absl::Status Apply(const v1::MetadataCommand::UpdateUser& command);

@@ -27,7 +27,7 @@ Builder StageOf(const ExplainedRun& run, const v1::PlanStage& stage, bool with_w
   Builder out = Object("stage", stage.name());
   if (!stage.index().empty()) out.Append("indexName", stage.index()).Append("isMultiKey", stage.arrays());
   for (const v1::Index& index : run.indexes) {
-    if (index.name() != stage.index()) continue;
+    if (index.name() != stage.index() || index.variant() != v1::Index::NO_VARIANT) continue;
     out.Append("isUnique", index.unique())
         .Append("isSparse", index.sparse())
         .Append("isPartial", !index.filter().empty());

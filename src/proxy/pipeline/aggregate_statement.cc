@@ -55,12 +55,13 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
  private:
   absl::Status Plan(const v1::AggregateRequest& request) {
     TERRANE_RETURN_IF_ERROR(CheckRead(context_.read));
-    TERRANE_ASSIGN_OR_RETURN(const std::string stages, Stages(request));
+    TERRANE_ASSIGN_OR_RETURN(std::string stages, Stages(request));
+    stages = query::Pipeline::PinCollations(std::move(stages), Icu());
     const int64_t now_ms = context_.statement.NowMs();
     auto pipeline = query::Pipeline::Parse(stages, now_ms);
     const OpenCollection* const own = context_.statement.collection.get();
     if (pipeline.ok() && own != nullptr && !own->collation.is_simple() && !query::Pipeline::NamesCollation(stages))
-      pipeline = pipeline->WithCollation(own->collation);
+      pipeline = pipeline->WithCollation(own->collation.PinnedToIcu(Icu()));
     if (!pipeline.ok()) return rpc::WithReason(pipeline.status(), v1::ErrorDetail::BAD_FILTER);
     TERRANE_RETURN_IF_ERROR(rpc::WithReason(CheckRanking(stages, *pipeline), v1::ErrorDetail::BAD_FILTER));
     const bool only_reads = context_.statement.plans != nullptr && pipeline->output() != nullptr;
@@ -117,7 +118,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     }
     if (environment().administer == nullptr) return FailedPrecondition(stage_, " needs the metadata service");
     const OpenCollection* const own = context_.statement.collection.get();
-    const document::Collation of_source = own != nullptr ? own->collation : document::Collation();
+    const document::Collation of_source = own != nullptr ? own->collation.PinnedToIcu(Icu()) : document::Collation();
     TERRANE_RETURN_IF_ERROR(CheckCollationOfOutput(output, pipeline_.collation(), of_source));
     writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
                                          : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
@@ -125,6 +126,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   }
 
   const StatementEnvironment& environment() const { return *context_.statement.environment; }
+  uint32_t Icu() const {
+    const OpenCollection* const own = context_.statement.collection.get();
+    return own != nullptr ? own->icu : environment().calls->table->Get()->request_settings().icu();
+  }
   bool reads_view() const {
     return context_.statement.collection != nullptr && context_.statement.collection->is_view();
   }

@@ -144,6 +144,14 @@ bool IsSortedToken(const std::string& token) {
   return !token.empty() && place.ParseFromString(token) && place.has_order() && place.has_after();
 }
 
+void KeepIcuOfToken(const std::string& token, StatementContext* context) {
+  v1::ShardSortedRequest place;
+  if (!place.ParseFromString(token) || place.icu() == context->collection->icu) return;
+  auto as_before = std::make_shared<OpenCollection>(*context->collection);
+  as_before->icu = place.icu();
+  context->collection = std::move(as_before);
+}
+
 absl::Status ResumeSorted(const std::string& token, CollectionId collection, v1::ShardSortedRequest* request) {
   const auto sort = request->sort().empty() ? document::SortOrder() : document::SortOrder::Parse(request->sort());
   if (!sort.ok()) return rpc::WithReason(sort.status(), v1::ErrorDetail::BAD_FILTER);

@@ -82,6 +82,9 @@ absl::Status FollowToken(const std::string& bytes, StatementContext* context) {
   return context->collection != nullptr ? absl::OkStatus() : FrozenCollectionIsGone();
 }
 
+// A sorted search continues with the ICU that has made the sort keys in its token.
+void KeepIcuOfToken(const std::string& token, StatementContext* context);
+
 // The BSON of a request's sort, or of the order that $near implies. Empty: there is none.
 absl::StatusOr<std::string> PlanSort(v1::DocumentFormat format, const std::string& sort, std::string_view filter,
                                      const FilterPlan& keys);

@@ -202,10 +202,11 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
 }  // namespace
 
 void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream) {
-  const absl::Status gone = IsSortedToken(request.resume_token())
-                                ? FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context)
-                                : FollowToken<v1::ShardScanRequest>(request.resume_token(), &context);
+  const bool is_sorted = IsSortedToken(request.resume_token());
+  const absl::Status gone = is_sorted ? FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context)
+                                      : FollowToken<v1::ShardScanRequest>(request.resume_token(), &context);
   if (!gone.ok()) return stream->Finish(gone);
+  if (is_sorted) KeepIcuOfToken(request.resume_token(), &context);
   std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run();
 }
 

@@ -229,6 +229,7 @@ std::string SortedOrder::Token() const {
   *token.mutable_order() = request_.order();
   *token.mutable_after() = *last_;
   token.set_now_ms(request_.now_ms());
+  token.set_icu(context_.collection->icu);
   return token.SerializeAsString();
 }
 

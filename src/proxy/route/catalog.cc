@@ -17,8 +17,10 @@ namespace terrane::proxy {
 namespace {
 
 absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::CollectionRoutes& routes,
-                                                                 Revision revision, bool may_waive_key = false) {
+                                                                 const routing::ChunkMap& map,
+                                                                 bool may_waive_key = false) {
   auto collection = std::make_shared<OpenCollection>();
+  collection->icu = map.request_settings().icu();
   collection->id = routes.id;
   collection->unsharded = routes.unsharded;
   collection->replaces = routes.replaces;
@@ -49,7 +51,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
     if (!key.ok() || key->Fingerprint() != index.fingerprint()) continue;
     key->LimitEntries(index.max_entries_bytes());
     collection->global_indexes.push_back(
-        std::make_shared<const OpenGlobalIndex>(OpenGlobalIndex{index, *std::move(key), revision}));
+        std::make_shared<const OpenGlobalIndex>(OpenGlobalIndex{index, *std::move(key), map.revision()}));
   }
   if (may_waive_key) {
     auto waived = std::make_shared<OpenCollection>(*collection);
@@ -74,9 +76,12 @@ std::string OpenCollection::PreferredOrder(const document::Filter& filter) const
 
 absl::StatusOr<std::string> OpenCollection::FilterOf(v1::DocumentFormat format, std::string_view filter) const {
   absl::StatusOr<std::string> bson = ToBson(format, filter, "filter", v1::ErrorDetail::BAD_FILTER);
+  if (!bson.ok()) return bson;
+  const bool may_name_one = icu != 0 && bson->find(document::kCollationOperator) != std::string::npos;
   // The parser reports damaged bytes.
-  if (!bson.ok() || collation.is_simple() || (!bson->empty() && !document::ValidateStructure(*bson).ok())) return bson;
-  return collation.InFilter(*bson);
+  if ((collation.is_simple() && !may_name_one) || (!bson->empty() && !document::ValidateStructure(*bson).ok()))
+    return bson;
+  return document::Collation::PinWithin(collation.InFilter(*bson), icu);
 }
 
 void Catalog::Open(std::string_view name, MonotonicTime deadline,
@@ -124,12 +129,11 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(const routi
     auto it = open_.find(routes->id);
     if (it != open_.end() && it->second->unsharded == routes->unsharded && it->second->options == routes->options &&
         it->second->definitions == routes->indexes && it->second->spread == routes->spread &&
-        it->second->global_definitions == routes->global_indexes &&
+        it->second->global_definitions == routes->global_indexes && it->second->icu == map.request_settings().icu() &&
         (it->second->without_key != nullptr) == may_waive_key)
       return it->second;
   }
-  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection,
-                           OpenRoutes(*routes, map.revision(), may_waive_key));
+  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, map, may_waive_key));
   std::unique_lock lock(mutex_);
   return open_.insert_or_assign(routes->id, std::move(collection)).first->second;
 }
@@ -138,7 +142,7 @@ std::shared_ptr<const OpenCollection> Catalog::Frozen(const OpenCollection& coll
   if (collection.replaces.value() == 0) return nullptr;
   const auto map = table_->Get();
   const routing::CollectionRoutes* routes = map->FindFrozen(collection.replaces);
-  return routes == nullptr ? nullptr : OpenRoutes(*routes, map->revision()).value_or(nullptr);
+  return routes == nullptr ? nullptr : OpenRoutes(*routes, *map).value_or(nullptr);
 }
 
 }  // namespace terrane::proxy

@@ -35,6 +35,7 @@ struct OpenCollection {
   CollectionId replaces;  // the collection that had the name under another shard key; 0: none
   std::shared_ptr<const v1::CollectionOptions> options{};  // null: none
   document::Collation collation{};
+  uint32_t icu = 0;       // as in v1::RequestSettings
   bool needs_key = true;  // in new documents, and in the filters of upserts
   // The same for calls that waive the shard key. Null: the feature level does not allow that yet.
   std::shared_ptr<const OpenCollection> without_key{};
@@ -58,7 +59,8 @@ struct OpenCollection {
   // For a request without a sort and a hint: the order of the index that suits its filter best, as BSON. Empty: the key order.
   std::string PreferredOrder(const document::Filter& filter) const;
   bool is_view() const { return options != nullptr && options->has_view_on(); }
-  // The filter of a request as BSON, with the collation of the collection unless it names one. Errors have BAD_FILTER.
+  // The filter of a request as BSON, with the collation of the collection unless it names one. That is pinned to
+  // `icu`. Errors have BAD_FILTER.
   absl::StatusOr<std::string> FilterOf(v1::DocumentFormat format, std::string_view filter) const;
   absl::StatusOr<std::string> KeyOf(std::string_view document) const {
     return needs_key ? pattern.EncodeFromDocument(document) : pattern.EncodeWithNulls(document);

@@ -119,6 +119,10 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
                          v1::FinishUpgradeResponse* out) override {
     return Pass(&Base::FinishUpgrade, context, in, out);
   }
+  Reactor* UpgradeLibraries(Context* context, const v1::UpgradeLibrariesRequest* in,
+                            v1::UpgradeLibrariesResponse* out) override {
+    return Pass(&Base::UpgradeLibraries, context, in, out);
+  }
   Reactor* SetSetting(Context* context, const v1::SetSettingRequest* in, v1::SetSettingResponse* out) override {
     return Pass(&Base::SetSetting, context, in, out);
   }

@@ -9,6 +9,7 @@
 #include "common/logging.h"
 #include "common/random.h"
 #include "common/status.h"
+#include "document/libraries.h"
 #include "proxy/server/questions.h"
 #include "rpc/peer_bindings.h"
 #include "rpc/retry_policy.h"
@@ -139,6 +140,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   request.set_watcher(NewUniqueBytes());
   request.set_endpoint(endpoint_);
   request.set_feature_level(feature_level_);
+  request.set_icu(document::IcuVersionOf(document::Libraries::kOwn));
   request.set_in_parts(true);
   request.set_answerer(questions_->name());
   const auto stub = v1::Metadata::NewStub(channel);

@@ -62,6 +62,18 @@ absl::Status CheckUpsert(const OpenCollection& collection, const FilterPlan& pla
                                                                                  : UpsertLacksKey(collection);
 }
 
+// The cluster may change its ICU between two calls of a statement.
+uint32_t ChecksumBeforePinning(const Planning& planning, const ListedStatement& listed,
+                               const v1::WriteStatement& statement) {
+  const OpenCollection& collection = planning.collection;
+  if (collection.icu == 0 || !document::FindDirect(statement.filter(), document::kCollationOperator))
+    return ChecksumOf(statement);
+  v1::WriteStatement as_sent = statement;
+  as_sent.set_filter(collection.collation.InFilter(
+      ToBson(planning.format, listed.filter, "filter", v1::ErrorDetail::BAD_FILTER).value_or("")));
+  return ChecksumOf(as_sent);
+}
+
 }  // namespace
 
 ListedStatement StatementOf(const v1::BulkOperation& operation) {
@@ -134,7 +146,7 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   statement.set_now_ms(write->plan.now_ms);
   if (listed.returns) TERRANE_RETURN_IF_ERROR(PlanReturned(planning, listed, write));
   if (listed.multi || !write->plan.full_key()) *statement.mutable_search() = *listed.search;
-  if (listed.multi) write->checksum = ChecksumOf(statement);
+  if (listed.multi) write->checksum = ChecksumBeforePinning(planning, listed, statement);
   routing::MoveOptionsToFields(&statement);
   if (listed.multi) {
     statement.set_scope(v1::WriteStatement::ALL);

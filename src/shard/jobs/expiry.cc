@@ -40,7 +40,7 @@ std::vector<ExpiryRule> ExpiryRules(const IndexesOfCopy& schema, WallTime now) {
   }
   for (const CopyIndex& index : schema.indexes) {
     const v1::Index& definition = index.record.definition();
-    if (!definition.has_expire_after_seconds() || !index.HasAll()) continue;
+    if (!definition.has_expire_after_seconds() || !index.HasAll() || index.IsVariant()) continue;
     document::ArrayBuilder conditions;
     conditions.Add(OlderThan(index.key->parts()[0].path, definition.expire_after_seconds(), now));
     // Only documents that are in the index expire.

@@ -40,7 +40,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core,
 }
 
 absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hint, const v1::SearchOptions& options,
-                              search::Schema* schema) {
+                              document::Collation asked, search::Schema* schema) {
   schema->indexes.clear();
   schema->forced = false;
   const std::string_view name = options.hint_name().empty() ? hint : options.hint_name();
@@ -56,8 +56,9 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   const auto hinted = std::ranges::find_if(all, [&](const CopyIndex& index) {
     return name.empty() ? &index == with_key : index.record.definition().name() == name;
   });
-  const auto add = [&](const CopyIndex& index) {
-    if (index.HasAll() && !index.record.definition().hidden())
+  const auto add = [&](const CopyIndex& listed) {
+    const CopyIndex& index = indexes->WithIcuOf(listed, asked);
+    if (!listed.IsVariant() && index.HasAll() && !index.record.definition().hidden())
       schema->indexes.push_back({index.record.definition().name(), index.prefix(), index.key, index.array_fields(),
                                  index.id(), index.types()});
   };

@@ -26,7 +26,8 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> IndexesIn(const Core& core,
 
 // Sets the indexes that a search may use. kInvalidArgument with BAD_FILTER: there is no complete one with the name `hint`.
 absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hint,
-                              const terrane::v1::SearchOptions& options, search::Schema* schema);
+                              const terrane::v1::SearchOptions& options, document::Collation asked,
+                              search::Schema* schema);
 
 struct ChunksSize {
   search::CopySize size;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/status.h"
+#include "document/filter/filter_node.h"
 #include "document/index/index_order.h"
 #include "document/search/ranked_filter.h"
 #include "document/work_meter.h"
@@ -56,7 +57,8 @@ absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const Searc
   TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core, *first.view, first.copy, request.index_changes));
   if (indexes == nullptr) return document::SortOrder();
   search::Schema schema;
-  TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request.hint, *request.options, &schema));
+  TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request.hint, *request.options,
+                                           document::CollationOf(request.query.filter), &schema));
   std::vector<std::shared_ptr<const document::IndexKey>> keys;
   keys.reserve(schema.indexes.size());
   for (search::Index& index : schema.indexes) keys.push_back(std::move(index.key));

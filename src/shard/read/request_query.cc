@@ -78,7 +78,8 @@ absl::Status BindFilter(const IndexesOfCopy* indexes, document::Filter* filter) 
   if (document::RankingOf(*filter) == nullptr) return absl::OkStatus();
   std::vector<const document::IndexKey*> keys;
   for (const CopyIndex& index : indexes != nullptr ? indexes->indexes : std::span<const CopyIndex>()) {
-    if (!index.Is(v1::CopyIndex::FAILED) && !index.record.definition().hidden()) keys.push_back(index.key.get());
+    if (!index.Is(v1::CopyIndex::FAILED) && !index.IsVariant() && !index.record.definition().hidden())
+      keys.push_back(index.key.get());
   }
   absl::StatusOr<document::Filter> bound = filter->BoundTo(keys);
   if (!bound.ok()) return rpc::WithReason(bound.status(), v1::ErrorDetail::BAD_FILTER);

@@ -6,6 +6,7 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "document/filter/filter_node.h"
 #include "ownership/state_records.h"
 #include "routing/range_proto.h"
 #include "shard/read/copy_schema.h"
@@ -103,7 +104,8 @@ absl::Status ShardSearch::PlanCopies() {
         std::ranges::find_if(known, [&](const auto& one) { return PlanAlike(one.first.get(), indexes.get()); });
     if (alike == known.end()) {
       search::Schema schema{pattern};
-      TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options, &schema));
+      TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request_.hint, *request_.options,
+                                               document::CollationOf(query.filter), &schema));
       TERRANE_RETURN_IF_ERROR(SetSpan(*request_.options, &schema));
       if (!known.empty()) query.order = known[0].second->order;
       search::Query bound = query;

@@ -46,7 +46,8 @@ void UnpackWithPlaces(v1::ShardSortedResponse* response) {
 absl::StatusOr<document::SortOrder> HintedOrder(const Core& core, const SearchRequest& wanted) {
   TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core, *wanted.ranges[0].view, wanted.ranges[0].copy));
   search::Schema schema;
-  TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), wanted.hint, *wanted.options, &schema));
+  TERRANE_RETURN_IF_ERROR(
+      SetUsableIndexes(indexes.get(), wanted.hint, *wanted.options, document::Collation(), &schema));
   if (!schema.forced || schema.indexes[0].array_fields != 0 ||
       schema.indexes[0].key->kind() != document::IndexKey::Kind::kPlain)
     return document::SortOrder();

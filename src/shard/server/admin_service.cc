@@ -9,6 +9,7 @@
 #include "document/shard_key.h"
 #include "ownership/convert.h"
 #include "ownership/state_records.h"
+#include "routing/library_versions.h"
 #include "rpc/unary.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/index_audit.h"
@@ -107,7 +108,7 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
   grpc::ServerUnaryReactor* Describe(grpc::CallbackServerContext* context, const v1::DescribeRequest* request,
                                      v1::DescribeResponse* response) override {
     // All workers may be waiting for a disk that hangs.
-    if (request->brief() && !request->has_planned_index()) {
+    if (request->brief() && !request->has_planned_index() && !request->libraries()) {
       return rpc::RunBlocking(context, nullptr, [this, response](const rpc::Call&) {
         DescribeWithoutDisk(response);
         if (!response->leader()) statistics_.AddReplicas(response->mutable_statistics());  // they name the leader
@@ -117,6 +118,10 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call&) -> absl::Status {
       response->set_shard(core_.shard);
       response->set_leader(core_.proposer->ServingTerm().ok());
+      if (request->libraries()) {
+        *response->mutable_libraries() = routing::OwnLibraryVersions();
+        return absl::OkStatus();
+      }
       if (request->has_planned_index()) {
         response->set_refuses_index(!CheckLibraries(request->planned_index()).ok());
         return absl::OkStatus();

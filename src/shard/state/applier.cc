@@ -118,6 +118,20 @@ absl::StatusOr<size_t> Applier::ApplySome(std::span<const CommittedEntry> entrie
   return ahead.size();
 }
 
+namespace {
+
+// Whether the entry drops an index that may have the old libraries.
+bool MayFreeOldLibraries(const Indexes& indexes, const v1::SetIndexes& entry) {
+  const IndexesOfCopy* const known = indexes.Find(CopyId(entry.copy_id()));
+  if (known == nullptr || document::UsualLibraries() == document::Libraries::kOwn) return false;
+  return std::ranges::any_of(known->indexes, [&entry](const CopyIndex& index) {
+    return index.record.definition().fingerprint() != 0 &&
+           std::ranges::count(entry.indexes(), index.id(), &v1::Index::id) == 0;
+  });
+}
+
+}  // namespace
+
 absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, ApplyResult* result) {
   const v1::ShardEntry& entry = effects->entry;
   const Position before(position.value() - 1);
@@ -146,7 +160,13 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
   if (entry.has_write()) recent_changes_.Note(entry.write().collection_id(), entry_time_);
   for (const v1::WriteEntry& part : entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts())
     recent_changes_.Note(part.collection_id(), entry_time_);
+  const bool frees_libraries = entry.has_set_indexes() && MayFreeOldLibraries(indexes_, entry.set_indexes());
   TERRANE_RETURN_IF_ERROR(ApplyEntry(position, effects, result));
+  // Otherwise a start after a crash would meet the index again, perhaps when its libraries are gone.
+  if (frees_libraries) {
+    TERRANE_RETURN_IF_ERROR(Commit(position));
+    return MakeDurableSoon().status();
+  }
   return batch_->SizeBytes() > options_.max_batch_bytes ? Commit(position) : absl::OkStatus();
 }
 

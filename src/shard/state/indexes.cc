@@ -41,15 +41,16 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(definition);
   if (key.ok()) key->LimitEntries(definition.max_entries_bytes());
   if (key.ok() && !record.takes_large()) key->TakeLargeDocuments(false);
-  if (key.ok() && key->Fingerprint() == definition.fingerprint())
+  // A failed index has no entries.
+  if (key.ok() && (key->Fingerprint() == definition.fingerprint() || definition.state() == v1::Index::FAILED))
     return CopyIndex{record, std::make_shared<const document::IndexKey>(*std::move(key))};
   const std::string why = key.ok() ? StrCat("was made with a version of ", LibrariesOf(*key),
                                             " that gives other entries than that of this process")
                                    : StrCat("cannot be used by this process: ", MessageOf(key.status()));
   return FailedPrecondition(
       "index ", definition.name(), " ", why,
-      ". Start Terrane with the libraries that have made the index; its portable archive has its own. "
-      "Or drop the index, and create it again when all replicas have the same libraries");
+      ". Start Terrane with --old-libraries and a directory that has the libraries which have made the index. When all "
+      "processes have the new ones, run terrane upgrade libraries. Or drop the index");
 }
 
 // Null: documents are not validated.
@@ -144,7 +145,7 @@ absl::StatusOr<const CopyIndex*> IndexesOfCopy::FindByKey(document::ValueView ke
   for (const CopyIndex& index : indexes) {
     const v1::Index& definition = index.record.definition();
     if (!document::Equal(key, {document::Type::kDocument, definition.key()}) || definition.hidden() ||
-        !index.HasAll() || document::IsTimeIndex(options, definition.name()))
+        !index.HasAll() || index.IsVariant() || document::IsTimeIndex(options, definition.name()))
       continue;
     if (found != nullptr)
       return Invalid(ErrorKind::kMissingIndex, "hint: several indexes have this key, such as ",
@@ -153,6 +154,15 @@ absl::StatusOr<const CopyIndex*> IndexesOfCopy::FindByKey(document::ValueView ke
     if (!needs_one) break;
   }
   return found;
+}
+
+const CopyIndex& IndexesOfCopy::WithIcuOf(const CopyIndex& index, document::Collation asked) const {
+  if (asked.is_simple() || index.key->collation() == asked) return index;
+  const auto variant = std::ranges::find_if(indexes, [&](const CopyIndex& other) {
+    return other.IsVariant() && other.HasAll() && other.key->collation() == asked &&
+           other.record.definition().name() == index.record.definition().name();
+  });
+  return variant == indexes.end() ? index : *variant;
 }
 
 bool IndexesOfCopy::Has(v1::CopyIndex::State state) const {

@@ -137,6 +137,7 @@ struct CopyIndex {
   void AddEdits(const DocumentPlace& place, const DocumentVersions& versions, std::vector<IndexEdit>* edits) const;
   // Whether the index has the entries of the document at this place.
   bool Covers(const DocumentPlace& place) const;
+  bool IsVariant() const { return record.definition().variant() != terrane::v1::Index::NO_VARIANT; }
   // "unique index email_1", for messages.
   std::string Name() const;
 };
@@ -157,6 +158,8 @@ struct IndexesOfCopy {
   const CopyIndex* Find(uint32_t id) const;
   // For a hint. Null: no visible index has this key. kInvalidArgument if `needs_one` is set and several have it.
   absl::StatusOr<const CopyIndex*> FindByKey(document::ValueView key, bool needs_one) const;
+  // The index itself, or its complete variant if only that has the ICU of the search.
+  const CopyIndex& WithIcuOf(const CopyIndex& index, document::Collation asked) const;
   bool Has(terrane::v1::CopyIndex::State state) const;
   bool ChecksUnique() const;
   // The schema revision of the newest global index that has reached this stage; 0: there is none.

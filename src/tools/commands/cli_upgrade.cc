@@ -1,8 +1,13 @@
-// terrane upgrade status|finish: whether all processes have the new version, and the last step of an upgrade.
+// terrane upgrade status|finish|libraries: whether all processes have the new version, and the last steps of an upgrade.
+#include <algorithm>
+#include <thread>
+
 #include "common/feature_level.h"
 #include "common/process.h"
 #include "common/process_levels.h"
+#include "common/progress.h"
 #include "tools/cli_command.h"
+#include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
 
@@ -11,6 +16,11 @@ namespace {
 
 struct UpgradeOptions {
   uint32_t level = 0;
+};
+
+struct LibraryOptions {
+  std::chrono::milliseconds keep_old = std::chrono::minutes(1);
+  bool cancel = false;
 };
 
 std::string LevelText(uint32_t level) {
@@ -93,10 +103,38 @@ absl::StatusOr<int> FinishUpgrade(Cli& cli, const UpgradeOptions& options) {
   return kExitOk;
 }
 
+absl::StatusOr<int> UpgradeLibraries(Cli& cli, const LibraryOptions& options) {
+  constexpr std::chrono::milliseconds kBetweenSteps(250);
+  TERRANE_ASSIGN_OR_RETURN(const std::unique_ptr<client::Client> client, cli.Connect());
+  v1::UpgradeLibrariesRequest request;
+  request.set_cancel(options.cancel);
+  request.set_keep_old_ms(options.keep_old.count());
+  ProgressLine progress(cli.err, cli.err_is_terminal, !cli.json);
+  const InterruptWatch watch;
+  for (int64_t rebuilt = 0; Interrupted() == 0; std::this_thread::sleep_for(kBetweenSteps)) {
+    TERRANE_ASSIGN_OR_RETURN(v1::UpgradeLibrariesResponse step, client->UpgradeLibraries(request, cli.Call()));
+    rebuilt = std::max(rebuilt, step.indexes());
+    if (!step.done()) {
+      progress.Update(step.indexes() == 0 ? step.waiting()
+                                          : StrCat(step.ready(), " of ", step.indexes(), " rebuilt; ", step.waiting()));
+      continue;
+    }
+    progress.Erase();
+    step.set_indexes(rebuilt);
+    step.set_ready(rebuilt);
+    cli.Line(cli.json         ? ToJson(step)
+             : options.cancel ? "no index is being rebuilt"
+                              : StrCat("rebuilt ", rebuilt, rebuilt == 1 ? " index" : " indexes",
+                                       ". The cluster uses ICU ", step.icu(), ", and needs no --old-libraries"));
+    return kExitOk;
+  }
+  return absl::CancelledError("interrupted; the shards continue to build. Repeat the command, or add --cancel");
+}
+
 }  // namespace
 
 void AddUpgradeCommands(Command& root, Cli& cli) {
-  Command& group = root.AddCommand("upgrade", "After the installation of a new version: status, finish");
+  Command& group = root.AddCommand("upgrade", "After the installation of a new version: status, finish, libraries");
   group.ListedAs(kSettingsListing);
   AddCommand(group, cli, "status", "Show which feature level each process knows", std::make_shared<UpgradeOptions>(),
              ShowUpgrade)
@@ -108,6 +146,14 @@ void AddUpgradeCommands(Command& root, Cli& cli) {
       FinishUpgrade);
   finish.Example("terrane upgrade finish");
   finish.Add("--level", &options->level, 1, "The feature level to use (default: that of the newest process)");
+  auto rebuild = std::make_shared<LibraryOptions>();
+  Command& libraries =
+      AddCommand(group, cli, "libraries",
+                 "Rebuild the indexes that were made with another ICU or Snowball; the old ones serve until then",
+                 rebuild, UpgradeLibraries);
+  libraries.Example("terrane upgrade libraries");
+  libraries.Add("--keep-old", &rebuild->keep_old, "How long the old indexes still serve open cursors (default 1m)");
+  libraries.Add("--cancel", &rebuild->cancel, "Drop the new indexes that have not taken over yet");
 }
 
 }  // namespace terrane::tools
