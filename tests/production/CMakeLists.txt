@@ -16,6 +16,7 @@ set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupInt
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
                      production.UsersKeepTheirRightsInAnUpgrade production.ArchiveContinuesAfterAnUpgrade
+                     production.CommandsOfEachReleaseWork
                      PROPERTIES FIXTURES_REQUIRED old_programs)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)

@@ -51,6 +51,7 @@ import keyless
 import large_documents
 import large_results
 import large_transactions
+import library_upgrades
 import links
 import long_snapshots
 import mongo_monitoring
@@ -59,6 +60,7 @@ import new_volumes
 import node_changes
 import node_fixture
 import odd_documents
+import old_clients
 import ordered_changes
 import ordered_inserts
 import outside_servers
@@ -70,6 +72,7 @@ import queries
 import reads
 import recovery
 import regions
+import release_fixture
 import replica_set
 import resources
 import restored_moments
@@ -125,6 +128,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RunbooksSeeSpreadCollectionsAsUnsharded": runbooks.see_spread_collections_as_unsharded,
     "FindsSlowQueriesAndTheirIndexes": queries.finds_slow_queries_and_their_indexes,
     "OtherLibrariesStopAReplica": unequal_replicas.other_libraries_stop_a_replica,
+    "NewLibrariesKeepUniqueIndexesAndCursors": library_upgrades.keep_unique_indexes_and_cursors,
+    "NewLibrariesWaitForEveryNode": library_upgrades.wait_for_every_node,
     "DamagedFounderRepairsItself": unequal_replicas.damaged_founder_repairs_itself,
     "DamagedLoneNodeKeepsItsData": unequal_replicas.damaged_lone_node_keeps_its_data,
     "FoundersOfGrownGroupsStartFromTheirPeers": unequal_replicas.founders_of_grown_groups_start_from_their_peers,
@@ -342,7 +347,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "NodesRestartOneAfterTheOther": node_changes.restart_one_after_the_other,
     "NodesOfAnOlderClusterWaitForTheOperator": node_changes.older_cluster_waits_for_the_operator,
     "NodesOfLevel16OpenAtOtherAddresses": node_fixture.opens_at_other_addresses,
+    "AClusterOfLevel20OpensWithAllItsKindsOfData": release_fixture.opens_and_goes_on,
     "ASingleNodeMovesToAnotherMachine": node_changes.single_node_moves_to_another_machine,
+    "MaintenanceWaitsForANewDisk": node_changes.maintenance_waits_for_a_new_disk,
+    "CommandsOfEachReleaseWork": old_clients.commands_of_each_release_work,
     "AStoppingNodeEndsItsRequests": node_changes.stopping_node_ends_its_requests,
     "CursorsAndTransactionsOutliveChangesOfRoles": links.sessions_outlive_changes_of_roles,
     "FrozenNodesAndLostPacketsCostAFailover": links.frozen_nodes_and_lost_packets_cost_a_failover,
