@@ -205,6 +205,7 @@ Findings CheckPassingUsers(const Deployment& mongodb) {
   const std::string own =
       OwnUser(mongodb.connection.Command("admin", Builder().Append("connectionStatus", 1)).value_or(""));
   std::map<std::string, bool, std::less<>> passes;  // by the BSON of the role
+  const bool is_controlled = HasAccessControl(mongodb).value_or(true);
   std::vector<std::string> names;
   for (const std::string& entry : entries) {
     const auto lets_pass = [&](std::string_view role) {
@@ -216,12 +217,15 @@ Findings CheckPassingUsers(const Deployment& mongodb) {
                  Allows(DocumentAt(DocumentAt(DocumentAt(info, "roles"), "0"), "inheritedPrivileges"), kBypass);
     };
     const std::string name = StrCat(TextAt(entry, "db"), ".", TextAt(entry, "user"));
-    if (name != own && std::ranges::any_of(ElementsOf(DocumentAt(entry, "roles")), lets_pass)) names.push_back(name);
+    if (name != own && (!is_controlled || std::ranges::any_of(ElementsOf(DocumentAt(entry, "roles")), lets_pass)))
+      names.push_back(name);
   }
   if (names.empty()) return {};
   return {{FindingLevel::kNote,
            "these users can still write to MongoDB after the switch: " + absl::StrJoin(names, ", "),
-           "let no application log in with the role root or restore. The tool reports such writes"}};
+           is_controlled ? "let no application log in with the role root or restore. The tool reports such writes"
+                         : "without access control, the block stops no client that logs in. Stop those, or switch "
+                           "access control on"}};
 }
 
 // A misspelt entry leaves nothing out. It may also name what is gone, or what will come.

@@ -87,9 +87,9 @@ class MongodbLink final : public Link {
   absl::Status EndSwitch() override {
     if (!rounds_->late_write().empty())
       return FailedPrecondition("MongoDB still takes writes, such as to ", rounds_->late_write(), ". ",
-                                plan_.write_block
-                                    ? "A user with the role root or restore passes the block. Stop that writer"
-                                    : "The plan has no write block, so stop all writers first");
+                                plan_.write_block ? "A user with the role root or restore passes the block, and "
+                                                    "without access control every user. Stop that writer"
+                                                  : "The plan has no write block, so stop all writers first");
     TERRANE_ASSIGN_OR_RETURN(const bool is_closed, IsStillClosed());
     if (!is_closed) return Aborted("MongoDB has lost its write block, as in a failover");
     TERRANE_ASSIGN_OR_RETURN(const Changes now, ReadTerraneChanges(terrane_, plan_, ""));

@@ -35,6 +35,11 @@ class Force(MongodbCase):
         self.assertIn("the cutover was forced back to MongoDB", self.rig.log())
         self.assert_closed(self.rig.target.shop.orders)
 
+    def test_plan_names_every_user_if_there_is_no_access_control(self) -> None:
+        self.theirs.orders.insert_one({})
+        self.assertIn("can still write to MongoDB after the switch: admin.", said := self.rig.cutover("plan", code=None))
+        self.assertIn("admin.app", said)
+
     def test_keeps_the_new_writes_when_terrane_returns_to_a_running_tool(self) -> None:
         self.assertEqual(self.force()["phase"], "following")
         self.rig.cutover("switch")
