@@ -86,10 +86,13 @@ TEST_F(LibraryUpgradeTest, AVariantTakesOverOnlyWhenItIsReady) {
   EXPECT_EQ(Present().indexes(1).variant(), v1::Index::FORMER);
 
   EXPECT_TRUE(Step().keeps_former);
+  Step(/*cancels=*/true, /*drops_former=*/true);
+  EXPECT_THAT(WarningOfOldLibraries(state_), ::testing::HasSubstr("name_1 of shop.c still needs"));
   EXPECT_EQ(Present().indexes_size(), 2);
   Step(/*cancels=*/false, /*drops_former=*/true);
   EXPECT_EQ(Present().indexes_size(), 1);
   EXPECT_TRUE(Step().changes.empty());
+  EXPECT_EQ(WarningOfOldLibraries(state_), "");
 }
 
 TEST_F(LibraryUpgradeTest, AFailedOrCancelledVariantGoesAndTheIndexStays) {

@@ -92,7 +92,9 @@ def keep_unique_indexes_and_cursors(site: Site) -> None:
     with concurrent.futures.ThreadPoolExecutor() as threads:
         checks = [threads.submit(check_in_rounds, cluster.mongo(proxy=name).shop, numbers, stop) for name in ("p1", "p2")]
         try:
-            site.refused("index _id_ of shop.tags cannot be built", "upgrade", "libraries", "--dir", str(cluster.directory))
+            failed = site.attempt("upgrade", "libraries", "--dir", str(cluster.directory)).stderr
+            assert "index _id_ of shop.tags cannot be built" in failed and f'one is document "{NEW_LETTER}"' in failed, failed
+            assert "still needs --old-libraries" in str(cluster.status())
             cluster.move("shop.users")
             cluster.run("cluster", "restart", "m1")
             assert shop.tags.delete_one({"_id": NEW_LETTER}).deleted_count == 1
@@ -101,6 +103,7 @@ def keep_unique_indexes_and_cursors(site: Site) -> None:
             stop.set()
         print(said, "rounds:", [check.result() for check in checks])
     assert "rebuilt 3 indexes" in said and all(check.result() > 0 for check in checks)
+    assert "--old-libraries" not in str(cluster.status())
     assert seen + [one["_id"] for one in cursor] == list(range(USERS))
     shop.users.create_index("email", unique=True, collation=ANY_CASE)
     shop.later.create_index("name", collation=ANY_CASE)

@@ -9,6 +9,7 @@
 #include "common/status.h"
 #include "document/index/index_key.h"
 #include "metadata/catalog/index_backend.h"
+#include "metadata/catalog/index_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
@@ -66,7 +67,7 @@ std::string CopiesWithOldIndexes(const State& state) {
     if (entry.record.state() == v1::Collection::DROPPING &&
         !std::ranges::all_of(entry.record.indexes(), HasOwnLibraries))
       return StrCat("waiting until the documents of ", entry.record.name(),
-                    " from before its resharding or drop are gone");
+                    " from before its resharding or drop are gone (terrane collection reshard --finish)");
   }
   for (const auto& [id, move] : state.migrations()) {
     const State::CollectionEntry* const entry = state.FindCollection(CollectionId(move.collection_id()));
@@ -145,7 +146,7 @@ void PlanLibraries(const v1::Collection& collection, bool cancels, bool drops_fo
     const bool is_current = HasOwnLibraries(index);
     if (index.variant() == v1::Index::FORMER) {
       plan->keeps_former = true;
-      if (drops_former || cancels) change.add_dropped(index.id());
+      if (drops_former && !cancels) change.add_dropped(index.id());
     } else if (index.variant() == v1::Index::NEXT) {
       cancels || !is_current ? change.add_dropped(index.id()) : PlanNextVariant(collection, index, &change, plan);
     } else if (!cancels && !is_current && index.state() != v1::Index::FAILED && !HasVariant(collection, index.name())) {
@@ -165,6 +166,22 @@ void PlanLibraries(const v1::Collection& collection, bool cancels, bool drops_fo
     }
   }
   if (change.dropped_size() + change.added_size() > 0) plan->changes.push_back(std::move(change));
+}
+
+std::string WarningOfOldLibraries(const State& state) {
+  // Without old libraries, this node could not tell an old index from one that is newer than itself.
+  const bool has_old = document::UsualLibraries() == document::Libraries::kOld;
+  for (const auto& [id, entry] : state.collections()) {
+    for (const v1::Index& index : entry.record.indexes()) {
+      const bool is_old =
+          has_old && index.fingerprint() != 0 && index.state() != v1::Index::FAILED && !HasOwnLibraries(index);
+      if (!is_old && !IsVariant(index)) continue;
+      return StrCat(
+          "index ", index.name(), " of ", entry.record.name(),
+          " still needs --old-libraries. When all processes have the new ICU and Snowball: terrane upgrade libraries");
+    }
+  }
+  return "";
 }
 
 absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(Node& node, const IndexBackend& backend,
@@ -187,7 +204,7 @@ absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(Node& node, const 
   LibraryPlan plan;
   for (const v1::Collection& collection : collections) PlanLibraries(collection, request.cancel(), drops_former, &plan);
   v1::UpgradeLibrariesResponse response;
-  response.set_icu(own.icu());
+  response.set_icu(document::IcuVersionOf(LibrariesOfCluster(node)));
   response.set_indexes(plan.indexes);
   response.set_ready(plan.ready);
   TERRANE_RETURN_IF_ERROR(CommitVariants(node, pool, plan, deadline));
@@ -200,8 +217,9 @@ absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(Node& node, const 
     response.set_waiting(WithProgressOfBuild(plan, backend));
   } else if (!plan.changes.empty()) {
     response.set_waiting("changing the indexes");
-  } else if (plan.keeps_former) {
-    response.set_waiting("keeping the old indexes for open cursors");
+  } else if (plan.keeps_former && !request.cancel()) {
+    response.set_waiting(StrCat("switched; open cursors may use the old indexes for ",
+                                (request.keep_old_ms() - since_switch_ms) / 1000 + 1, " s more"));
   } else if (!request.cancel() && (plan.indexes > 0 || !has_switched)) {
     TERRANE_RETURN_IF_ERROR(CommitSwitch(node, pool, deadline));
     response.set_waiting("switching to the new libraries");

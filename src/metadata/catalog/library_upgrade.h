@@ -17,6 +17,7 @@ namespace terrane::metadata {
 
 class IndexBackend;
 class Node;
+class State;
 
 // What is left to do.
 struct LibraryPlan {
@@ -31,6 +32,9 @@ struct LibraryPlan {
 
 // Adds the work for one collection. Pure, apart from the libraries.
 void PlanLibraries(const v1::Collection& collection, bool cancels, bool drops_former, LibraryPlan* plan);
+
+// For the status: names an index that is not rebuilt yet. Empty: there is none.
+std::string WarningOfOldLibraries(const State& state);
 
 // Takes the next step. Blocks for a few seconds at most, so call it on a worker.
 absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(Node& node, const IndexBackend& backend,

@@ -185,6 +185,7 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
   v1::StatusResponse Report(rpc::ChannelPool* pool) {
     std::vector<std::string> warnings = nodes_.Waits();
     for (std::string& warning : balancer_.Warnings()) warnings.push_back(std::move(warning));
+    if (std::string old = node_.Read(WarningOfOldLibraries); !old.empty()) warnings.push_back(std::move(old));
     return MakeStatusReport(node_, chunks_.coordinator(), health_, pool, warnings);
   }
   void Cancel() {

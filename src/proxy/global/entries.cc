@@ -164,7 +164,8 @@ Task<absl::StatusOr<std::shared_ptr<const OpenGlobalIndex>>> OpenGlobal(Statemen
     std::shared_ptr<const OpenGlobalIndex> index = known != nullptr ? known->GlobalIndexOf(entries) : nullptr;
     if (index == nullptr && known != nullptr && !known->KnowsGlobalIndexes())
       co_return FailedPrecondition(
-          "this proxy has other libraries than those that have made a unique index of the collection");
+          "this proxy has other libraries than those that have made a unique index of the collection; start it with "
+          "--old-libraries");
     if (index != nullptr || is_fresh) co_return index;
     TERRANE_CO_RETURN_IF_ERROR(
         co_await Callback([&](auto then) { environment.calls->refresher->Refresh(context->NextDeadline(), then); }));

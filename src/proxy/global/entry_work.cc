@@ -3,6 +3,7 @@
 #include <set>
 
 #include "document/builder.h"
+#include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "proxy/global/take_values.h"
 #include "proxy/route/key_order.h"
@@ -169,6 +170,10 @@ class EntryRun {
     for (std::string_view id : {other_id, std::string_view(wanted.entry.id)})
       ids.Add(document::DecodeKey(&id).value_or(document::Value::Null()));
     duplicate.set_ids(ids.Finish());
+    // Nobody can search for a sort key.
+    if (!index_->key.collation().is_simple())
+      StrAppend(duplicate.mutable_text(), "; their _ids are ",
+                document::ToRelaxedJson(document::Value::Array(duplicate.ids())));
   }
 
   // It needs no transaction: a document that takes the value meanwhile changes the entry, and then the filter does not match.

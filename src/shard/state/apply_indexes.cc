@@ -60,7 +60,11 @@ absl::Status Applier::BuildAtOnce(Position position, CopyId copy) {
       // The owner checks the keys of a released chunk or a standby.
       if (!entries.ok() || chunk.moved_to.token() != 0) return;
       for (const std::string& values : entries->values) {
-        if (!seen.insert(values).second && end.problem().empty()) end.set_problem(WhyNotUnique(index, values));
+        if (seen.insert(values).second || !end.problem().empty()) continue;
+        end.set_problem(WhyNotUnique(index, values));
+        // Nobody can search for a sort key. Below level 20, older replicas must store the same text.
+        if (!index.key->collation().is_simple() && index.record.takes_large())
+          StrAppend(end.mutable_problem(), "; one is ", NameOfDocument({cursor.shard_key(), cursor.id()}));
       }
     }));
     indexes_.ApplyEndCheck(end, position, batch_.get());

@@ -123,12 +123,12 @@ absl::StatusOr<int> UpgradeLibraries(Cli& cli, const LibraryOptions& options) {
     step.set_indexes(rebuilt);
     step.set_ready(rebuilt);
     cli.Line(cli.json         ? ToJson(step)
-             : options.cancel ? "no index is being rebuilt"
+             : options.cancel ? StrCat("no index is being rebuilt. The cluster uses ICU ", step.icu())
                               : StrCat("rebuilt ", rebuilt, rebuilt == 1 ? " index" : " indexes",
                                        ". The cluster uses ICU ", step.icu(), ", and needs no --old-libraries"));
     return kExitOk;
   }
-  return absl::CancelledError("interrupted; the shards continue to build. Repeat the command, or add --cancel");
+  return absl::CancelledError("interrupted; running builds continue. Repeat the command to finish");
 }
 
 }  // namespace
