@@ -28,7 +28,7 @@ class ReplaceRequest;
 class StatementRequest;
 class UpdateManyRequest;
 class UpdateRequest;
-#define TERRANE_DECLARE_REQUEST(name, Request, Response, number, path) class Request;
+#define TERRANE_DECLARE_REQUEST(name, Request, Response, number, path) class Request;  // NOLINT: it declares Request
 TERRANE_SHARD_METHODS(TERRANE_DECLARE_REQUEST)
 #undef TERRANE_DECLARE_REQUEST
 }  // namespace terrane::v1

@@ -62,6 +62,8 @@ class BackgroundChecksTest : public ReplicaSetTest {
       file.clear();
       file.seekp(static_cast<std::streamoff>(content.size() / 2));
       file.put(static_cast<char>(content[content.size() / 2] ^ 4));
+      // A round that was stopped among the chunks would continue there, and meet the damage by a read.
+      std::filesystem::remove(entry.path().parent_path() / "check-progress");
     }
   }
   v1::ReplicaCondition ConditionOf(uint64_t replica) const {

@@ -24,6 +24,7 @@ def place_voters_and_leaders(site: Site) -> None:
     eu2, us = (Node(site, name, "--region", name[:2], "--join", first.address).start() for name in ("eu2", "us1"))
     first.await_voters(3)
     writer = Writer(site, [first, eu2, us])
+    writer.await_progress()  # the status reports a collection that is being created
     assert "the region us, but not eu" in first.run("status")
     held = site.attempt("region", "maintain", "eu", "--proxy", first.address)
     assert held.returncode == 1 and "has 2 of its 3 voters there" in held.stdout, held.stdout + held.stderr

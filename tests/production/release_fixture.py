@@ -145,6 +145,7 @@ def opens_and_goes_on(site: Site) -> None:
     site.run("settings", "set", "balancer.enabled", "off", *admin)
     for name in ("shop.spread", "shop.users", "shop.series", "shop.odd"):
         chunk = json.loads(site.run("chunk", "list", name, "--json", *admin))["chunks"][0]["chunk"]
-        site.run("chunk", "move", name, "--chunk", chunk["range"]["min"], "--to", "s2" if chunk["shard"] == "s1" else "s1", "--wait", *admin)
+        other = "s2" if chunk["shard"] == "s1" else "s1"
+        site.run("chunk", "move", name, "--chunk", chunk["range"]["min"], "--to", other, "--wait", *admin)
     assert content_of(client) == expected["shop"]
     site.run("check", *admin)
