@@ -170,7 +170,7 @@ class EntryRun {
     for (std::string_view id : {other_id, std::string_view(wanted.entry.id)})
       ids.Add(document::DecodeKey(&id).value_or(document::Value::Null()));
     duplicate.set_ids(ids.Finish());
-    // Nobody can search for a sort key.
+    // The values are sort keys, so name documents that users can find.
     if (!index_->key.collation().is_simple())
       StrAppend(duplicate.mutable_text(), "; their _ids are ",
                 document::ToRelaxedJson(document::Value::Array(duplicate.ids())));

@@ -61,7 +61,7 @@ absl::StatusOr<v1::ShardEntry> Check(const storage::ReadView& view, const Owners
   };
   const auto fail = [&](const EntryPlace&, const EntryPlace& second) {
     end->set_problem(WhyNotUnique(index, second.values));
-    // Nobody can search for a sort key.
+    // The values are sort keys, so name a document that users can find.
     if (!index.key->collation().is_simple())
       StrAppend(end->mutable_problem(), "; one is ", NameOfDocument({second.shard_key, second.id}));
     return false;

@@ -62,7 +62,7 @@ absl::Status Applier::BuildAtOnce(Position position, CopyId copy) {
       for (const std::string& values : entries->values) {
         if (seen.insert(values).second || !end.problem().empty()) continue;
         end.set_problem(WhyNotUnique(index, values));
-        // Nobody can search for a sort key. Below level 20, older replicas must store the same text.
+        // The values are sort keys, so name a document. Below level 20, older replicas must store the same text.
         if (!index.key->collation().is_simple() && index.record.takes_large())
           StrAppend(end.mutable_problem(), "; one is ", NameOfDocument({cursor.shard_key(), cursor.id()}));
       }
