@@ -120,13 +120,14 @@ void Loop::RunRoundEnd() {
 bool Loop::LagsBehind(std::chrono::nanoseconds limit) {
   constexpr int kLimitsOfPatience = 4;
   long_round_ = limit;
-  if (!long_rounds_since_ || round_lags_) return round_lags_;
+  if (++requests_in_round_ <= kRequestsWithoutLag || !long_rounds_since_ || round_lags_) return round_lags_;
   const MonotonicTime now = Clock::System()->Now();
   return round_lags_ = now - round_began_ > limit && now - *long_rounds_since_ > kLimitsOfPatience * limit;
 }
 
 int Loop::Wait(epoll_event* events) {
   round_lags_ = false;
+  requests_in_round_ = 0;
   if (long_round_.count() == 0) return epoll_wait(epoll_, events, kEvents, TimeToWait());
   const bool was_long = round_began_.count() != 0 && Clock::System()->Now() - round_began_ > long_round_;
   int ready = was_long ? epoll_wait(epoll_, events, kEvents, 0) : 0;

@@ -54,7 +54,11 @@ class Loop {
 
   // Whether requests arrive faster than this loop can run them: this round has already lasted longer than `limit`, like
   // all rounds for a while before it. Refusing the rest of the round then keeps the wait in the sockets short. A single long
-  // round does not count. Always pass the same limit.
+  // round does not count. Ask once for each request, and always with the same limit.
+  //
+  // The first requests of a round never lag. So few are no queue: they are slow because other processes have the CPU. A
+  // driver opens this many connections by default, and would pass a refusal on to its application.
+  static constexpr int kRequestsWithoutLag = 100;
   bool LagsBehind(std::chrono::nanoseconds limit);
   // The next round begins no earlier than `time` after this one has ended, so that more events gather for it. Fewer and
   // larger rounds cost less, and they interrupt the other threads of a busy core less often.
@@ -96,6 +100,7 @@ class Loop {
   std::vector<char> scratch_ = std::vector<char>(kScratchBytes);
   std::chrono::nanoseconds long_round_{0};  // the limit of LagsBehind; 0: rounds are not measured
   MonotonicTime round_began_{0};
+  int64_t requests_in_round_ = 0;
   bool round_lags_ = false;                         // saves a look at the clock for each refusal
   std::optional<MonotonicTime> long_rounds_since_;  // all rounds since then were long, and followed each other at once
   std::chrono::nanoseconds gathering_{0};

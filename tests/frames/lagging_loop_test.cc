@@ -12,15 +12,17 @@
 namespace terrane::frames {
 namespace {
 
-// Has work in every round, and notes after it whether the loop lags behind.
+// Brings requests in every round, and notes whether the loop lags behind at the last of them.
 class BusySocket final : public Loop::Watcher {
  public:
   static constexpr std::chrono::milliseconds kLimit{5};
   static constexpr size_t kRounds = 8;
 
+  explicit BusySocket(int requests) : requests_(requests) {}
   ~BusySocket() override { close(fd); }
   void OnReady(uint32_t) override {
     std::this_thread::sleep_for(2 * kLimit);  // the work
+    for (int i = 1; i < requests_; ++i) EXPECT_FALSE(Loop::Current()->LagsBehind(kLimit));
     lagged_.push_back(Loop::Current()->LagsBehind(kLimit));
     if (lagged_.size() < kRounds) return;
     Loop::Current()->Forget(fd);
@@ -31,6 +33,7 @@ class BusySocket final : public Loop::Watcher {
   std::promise<std::vector<bool>> ended;
 
  private:
+  const int requests_;
   std::vector<bool> lagged_;
 };
 
@@ -38,7 +41,7 @@ TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
   Loop loop("test");
   // The second time, the loop has had nothing to do in between.
   for (int time = 0; time < 2; ++time) {
-    const auto socket = std::make_shared<BusySocket>();
+    const auto socket = std::make_shared<BusySocket>(Loop::kRequestsWithoutLag + 1);
     loop.Post([&] { loop.Watch(socket->fd, EPOLLIN, socket); });
     const std::vector<bool> lagged = socket->ended.get_future().get();
     EXPECT_FALSE(lagged.front());
@@ -49,6 +52,13 @@ TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
       passed->get_future().wait();
     }
   }
+}
+
+TEST(LaggingLoopTest, DoesNotLagWithTheConnectionsOfOneDriver) {
+  Loop loop("test");
+  const auto socket = std::make_shared<BusySocket>(100);
+  loop.Post([&] { loop.Watch(socket->fd, EPOLLIN, socket); });
+  EXPECT_EQ(socket->ended.get_future().get(), std::vector<bool>(BusySocket::kRounds, false));
 }
 
 TEST(LaggingLoopTest, BeginsTheNextRoundOnlyAfterGathering) {

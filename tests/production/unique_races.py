@@ -96,7 +96,7 @@ class Contest:
         try:
             yield
         except PyMongoError as error:
-            self._expect(began < self.operator.disturbed_until or "(max-queue-time)" in str(error), f"{name}: {error}")
+            self._expect(began < self.operator.disturbed_until, f"{name}: {error}")
             self.excused[getattr(error, "code", type(error).__name__)] += 1
 
     def _repeat(self, step: Callable[[], None], pause: float = 0) -> None:
