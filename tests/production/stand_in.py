@@ -198,6 +198,8 @@ def forms_a_replica_set(site: Site) -> None:
     assert code_of(admin, "replSetGetStatus") == 94 and not first.has_logged(PRIMARY)
     assert "setName" not in admin.command("hello")
     assert [initiate(first, second, third) for _ in range(2)] == [0, 23]
+    promotions = sum(member.log.read_text().count("makes a learner a voter") for member in (first, second, third))
+    assert promotions == 4, "shard and metadata service must each have two more voters"
     wait_until(lambda: first.has_logged(PRIMARY), "the first one is the primary")
     assert set(admin.command("hello")["hosts"]) == {first.host, second.host, third.host}
 

@@ -29,6 +29,13 @@ bool IsOnThisMachine(const std::string& address) {
   return true;
 }
 
+// An empty `shard` means the metadata service.
+int64_t VotersOf(const v1::StatusResponse& cluster, const std::string& shard) {
+  const auto votes = [&shard](const v1::NodeInfo::Role& role) { return role.shard() == shard && !role.learner(); };
+  return std::ranges::count_if(cluster.nodes(),
+                               [&votes](const v1::NodeInfo& node) { return std::ranges::any_of(node.roles(), votes); });
+}
+
 }  // namespace
 
 ReplicaSet::ReplicaSet(const Settings* settings, Membership membership, node::Node* node, mongo::Shared* gateway)
@@ -76,6 +83,7 @@ absl::Status ReplicaSet::Initiate(const std::vector<mongo::SetMember>& members) 
     TERRANE_RETURN_IF_ERROR(Invite(member.host, kJoinNow, hosts));
     TERRANE_RETURN_IF_ERROR(AwaitMembers({member}, std::chrono::seconds(60)));
   }
+  TERRANE_RETURN_IF_ERROR(AwaitVoters(static_cast<int>(members.size())));
   // Last, so that the command can be repeated after a failure.
   membership_ = {.set = settings_.gateway.replica_set, .host = own, .members = hosts};
   TERRANE_RETURN_IF_ERROR(membership_.Save(settings_.node.directory));
@@ -167,6 +175,19 @@ absl::Status ReplicaSet::AwaitMembers(const std::vector<mongo::SetMember>& membe
   };
   if (gateway_.topology.BlockUntil(limit, has_ended) && !stops_) return absl::OkStatus();
   return mongo::Error(mongo::Code::kNodeNotFound, "a member has not joined the set; see its log");
+}
+
+absl::Status ReplicaSet::AwaitVoters(int members) const {
+  if (members < 3) return absl::OkStatus();
+  const MonotonicTime end = Clock::System()->Now() + std::chrono::seconds(60);
+  while (!stops_ && Clock::System()->Now() < end) {
+    v1::StatusResponse cluster;
+    if (gateway_.proxy.admin->Run(frames::Call(end), "", v1::StatusRequest(), &cluster).ok() &&
+        !cluster.shards().empty() && VotersOf(cluster, "") >= 3 && VotersOf(cluster, cluster.shards(0).name()) >= 3)
+      return absl::OkStatus();
+    std::this_thread::sleep_for(std::chrono::milliseconds(20));
+  }
+  return mongo::Error(mongo::Code::kNodeNotFound, "a member has not caught up with the set; see its log");
 }
 
 std::string ReplicaSet::Terms() const {

@@ -41,6 +41,8 @@ class ReplicaSet {
   absl::Status AnswerInvitation(const std::string& text);
   // Until there is a primary, and drivers see these members.
   absl::Status AwaitMembers(const std::vector<mongo::SetMember>& members, std::chrono::seconds limit) const;
+  // Until the set outlasts the loss of a member, if it has enough of them.
+  absl::Status AwaitVoters(int members) const;
   // The options in which all members must agree.
   std::string Terms() const;
   void LogIfPrimary();
