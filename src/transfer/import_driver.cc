@@ -375,6 +375,8 @@ absl::Status ImportDriver::GiveWay() {
     const std::shared_ptr<const Ownership> ownership = host_.ownership();
     for (const OwnedChunk* chunk : ownership->All()) {
       if (chunk->copy == copy_ && chunk->move.id == tail_move_.id) continue;
+      if (ownership->IsDead(chunk->move))
+        continue;  // the old chunks of a resharding stay fenced until they are dropped
       if (chunk->state == ChunkState::kWriteFenced || chunk->state == ChunkState::kReadFenced ||
           chunk->state == ChunkState::kComplete) {
         return true;

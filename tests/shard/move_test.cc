@@ -1,6 +1,7 @@
 // A move between two real shards: segments, tail, verification, K.
 #include <random>
 
+#include "common/feature_level.h"
 #include "move_fixture.h"
 #include "rpc/status.h"
 
@@ -26,6 +27,41 @@ TEST_F(MoveTest, AQuietMoveEndsWithEqualDigests) {
   auto view = target_->store().View(kTargetCopy);
   const CopyId copy = kTargetCopy;
   EXPECT_EQ((*view)->FindRetry(std::span(&copy, 1), kSession, 2990)->size(), 1u);
+}
+
+TEST_F(MoveTest, DoesNotWaitForTheFenceThatAReshardingHasLeft) {
+  v1::ShardEntry raise;
+  raise.mutable_raise_level()->set_level(kFeatureLevel);
+  ASSERT_TRUE(target_->Propose(raise).ok());
+  v1::ShardEntry create;
+  create.mutable_create_chunk()->set_collection_id(4);
+  create.mutable_create_chunk()->set_epoch(1);
+  *create.mutable_create_chunk()->mutable_range() = ToProto(range_);
+  create.mutable_create_chunk()->set_copy_id(30);
+  create.mutable_create_chunk()->set_token(1);
+  create.mutable_create_chunk()->set_collection("shop.resharded");
+  ASSERT_TRUE(target_->Propose(create).ok());
+  v1::ShardEntry step;
+  v1::ReshardEntry& reshard = *step.mutable_reshard();
+  reshard.mutable_move()->set_migration_id(6);
+  reshard.mutable_move()->set_attempt(1);
+  reshard.set_collection_id(4);
+  reshard.add_chunks()->set_copy_id(30);
+  reshard.mutable_chunks(0)->set_token(1);
+  *reshard.mutable_chunks(0)->mutable_range() = ToProto(range_);
+  for (const auto kind : {v1::ReshardEntry::PIN, v1::ReshardEntry::FENCE, v1::ReshardEntry::END}) {
+    reshard.set_kind(kind);
+    const EntryResult result = target_->Propose(step);
+    ASSERT_TRUE(result.ok()) << result.why;
+  }
+  target_->driver.give_way = std::chrono::hours(1);
+  target_->Stop();
+  ASSERT_NO_FATAL_FAILURE(target_->Start());
+
+  CreateChunk();
+  Fill(0, 100);
+  PinAndPrepare();
+  EXPECT_EQ(ImportUntilCopied().documents(), 100);
 }
 
 TEST_F(MoveTest, AMoveUnderWritesLosesNothing) {
