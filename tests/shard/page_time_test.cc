@@ -1,4 +1,6 @@
 // A page of a slow search ends in time, and the next one continues it.
+#include "shard/read/page_time.h"
+
 #include "query/pipeline.h"
 #include "shard_fixture.h"
 #include "support/clocks.h"
@@ -25,7 +27,7 @@ class PageTimeTest : public ShardFixture {
   }
   // Each time the search looks at the call, two seconds have passed.
   CallState Slow() {
-    return {.deadline = shifted_.Now() + std::chrono::seconds(100), .cancelled = [this] {
+    return {.deadline = shifted_.Now() + std::chrono::hours(1), .cancelled = [this] {
               shifted_.monotonic = shifted_.monotonic.load() + std::chrono::seconds(2);
               return false;
             }};
@@ -71,6 +73,17 @@ TEST_F(PageTimeTest, EndsPagesOfScansCountsAndPipelines) {
            aggregate, [&](const auto&in, auto*out) { return Read(&ReadPath::Aggregate, in, out, Slow()); }))
     results += page.documents_size();
   EXPECT_EQ(results, kDocuments);
+}
+
+TEST(SlowDocumentsTest, EndTheirPageBeforeTheDeadline) {
+  testing::ShiftedClock clock;
+  const CallState call{.deadline = clock.Now() + std::chrono::seconds(10)};
+  PageTime time(call, &clock);
+  while (!time.over()) {
+    ASSERT_EQ(time.Visit(call), absl::OkStatus());
+    clock.monotonic = clock.monotonic.load() + std::chrono::milliseconds(100);
+  }
+  EXPECT_LE(time.visited(), 12) << "a page gets a second";
 }
 
 TEST_F(PageTimeTest, EndsPagesOfChanges) {

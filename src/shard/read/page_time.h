@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <utility>
 
 #include "shard/core.h"
 
@@ -14,7 +15,7 @@ class PageTime {
  public:
   // The page gets a second without its waits for turns, and at most half of the time that the caller waits.
   PageTime(const CallState& call, const Clock* clock) : clock_(clock) {
-    const MonotonicTime now = clock->Now();
+    const MonotonicTime now = checked_at_ = clock->Now();
     end_ = now - Scheduler::Waited() + std::chrono::seconds(1);
     if (!call.deadline) return;
     latest_ = now + (*call.deadline - now) / 2;
@@ -23,9 +24,13 @@ class PageTime {
 
   // Call it for each document. Returns the error of CallState::Check.
   absl::Status Visit(const CallState& call) {
-    if (++visited_ % kCheckEvery != 0) return absl::OkStatus();
+    if (++visited_ < next_check_) return absl::OkStatus();
     absl::Status status = call.Check(*clock_);
     const MonotonicTime now = clock_->Now();
+    // Quick documents share a look at the clock. Slow ones get one each, or they would pass the deadline together.
+    const bool were_quick = now - std::exchange(checked_at_, now) < std::chrono::milliseconds(10);
+    between_checks_ = were_quick ? std::min(2 * between_checks_, kCheckEvery) : std::max(between_checks_ / 4, 1);
+    next_check_ = visited_ + between_checks_;
     is_halfway_ = now >= halfway_;
     late_ = now >= latest_;
     over_ = late_ || now - Scheduler::Waited() >= end_;
@@ -44,7 +49,10 @@ class PageTime {
   MonotonicTime end_;
   MonotonicTime latest_ = MonotonicTime::max();
   MonotonicTime halfway_ = MonotonicTime::max();
+  MonotonicTime checked_at_;
   int64_t visited_ = 0;
+  int between_checks_ = 8;
+  int64_t next_check_ = between_checks_;
   bool over_ = false;
   bool late_ = false;
   bool is_halfway_ = false;
