@@ -192,6 +192,10 @@ std::optional<int> CommandLine::Parse(int argc, const char* const* argv) {
     const char* value = getenv(EnvironmentName(setting.name).c_str());
     if (value != nullptr && *value != '\0') arguments.push_back("--" + setting.name + "=" + value);
   }
+  const auto names_a_file = [](std::string_view word) { return word == "--config" || word.starts_with("--config="); };
+  const char* const file = getenv("TERRANE_CONFIG");
+  if (file != nullptr && *file != '\0' && std::none_of(argv + 1, argv + argc, names_a_file))
+    arguments.push_back(StrCat("--config=", file));
   for (int i = 1; i < argc; ++i) arguments.emplace_back(argv[i]);
   std::reverse(arguments.begin(), arguments.end());  // CLI11 reads them from the end
   try {

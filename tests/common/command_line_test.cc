@@ -75,6 +75,21 @@ TEST(CommandLineTest, FlagBeatsEnvironmentBeatsFileBeatsDefault) {
   EXPECT_EQ(s.reserve, 1 << 30);
 }
 
+TEST(CommandLineTest, TheEnvironmentNamesTheFileUnlessAFlagDoes) {
+  const TempDirectory directory("command-line");
+  const std::filesystem::path first = directory / "first.toml", second = directory / "second.toml";
+  ASSERT_TRUE(WriteFileAtomically(first, "dir = \"/first\"\nreplica = 2\n").ok());
+  ASSERT_TRUE(WriteFileAtomically(second, "dir = \"/second\"\n").ok());
+  setenv("TERRANE_CONFIG", first.c_str(), 1);
+  Settings by_variable, by_flag;
+  EXPECT_FALSE(Parse(&by_variable, {}));
+  EXPECT_FALSE(Parse(&by_flag, {"--config", second.c_str()}));
+  unsetenv("TERRANE_CONFIG");
+  EXPECT_EQ(by_variable.dir, "/first");
+  EXPECT_EQ(by_flag.dir, "/second");
+  EXPECT_EQ(by_flag.replica, Settings().replica);
+}
+
 TEST(CommandLineTest, AnEmptyVariableOfTheEnvironmentIsNone) {
   setenv("TERRANE_DIR", "", 1);
   Settings s;
