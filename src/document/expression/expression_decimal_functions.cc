@@ -79,6 +79,17 @@ TimesLn10 Ln10Times(int64_t n) {
   return {.high = Multiply(high, Whole(n)), .low = Multiply(low, Whole(n))};
 }
 
+// For a value from 0.9 to 1.1. The result is small, so it must not be the difference of larger numbers.
+Decimal128 LogarithmNearOne(Decimal128 value) {
+  // ln value = 2 * (z + z^3 / 3 + z^5 / 5 + ...)
+  const Decimal128 z = Divide(Minus(value, Whole(1)), Add(value, Whole(1)));
+  const Decimal128 square = Multiply(z, z);
+  constexpr int kLastPower = 29;
+  Decimal128 sum = Whole(0);
+  for (int power = kLastPower; power > 0; power -= 2) sum = Add(Divide(Whole(2), Whole(power)), Multiply(square, sum));
+  return Multiply(z, sum);
+}
+
 }  // namespace
 
 Decimal128 SquareRoot(Decimal128 value) {
@@ -109,6 +120,7 @@ Decimal128 Exponential(Decimal128 value) {
 
 Decimal128 NaturalLogarithm(Decimal128 value) {
   if (!IsFinite(value)) return value;
+  if (std::abs(ToDouble(value) - 1) < 0.1) return Shortened(LogarithmNearOne(value));
   const Scaled scaled = Scale(value, /*even=*/false);
   // The double is right to 15 digits, and one step of Halley's method makes that 45.
   const Decimal128 guess = ToDecimal(Value::Double(std::log(ToDouble(scaled.number))));
