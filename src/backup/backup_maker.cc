@@ -177,6 +177,8 @@ absl::Status BackupMaker::ContinueBase(const v1::ArchivedBase& base) {
     if (absl::IsDataLoss(complete)) return absl::OutOfRangeError(complete.message());
     TERRANE_RETURN_IF_ERROR(complete);
     has_checked_files_ = true;
+    if (wishes_.jobs.bytes_per_second > 0 && !IsWrittenByShards(base))
+      warn_("--max-rate does not limit the changes of this base, which an older version has begun; use --new-base");
   }
   return AddChanges(/*tells=*/true);
 }

@@ -397,6 +397,7 @@ def continues_an_archive_after_an_upgrade(site: Site) -> None:
     node.start()
     site.refused("needs feature level 20", "backup", "create", "other", "--key-command", "echo 0123456789abcdef", "--proxy", node.address)
     wait_until(lambda: site.attempt("upgrade", "finish", "--proxy", node.address).returncode == 0, "the upgrade is finished")
+    assert "--max-rate does not limit" in site.attempt("backup", "create", "backup", "--max-rate", "1MB", "--proxy", node.address).stderr
     for number in range(2):
         options = ["--new-base"] * number
         orders.delete_one({"_id": number})

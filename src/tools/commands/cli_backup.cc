@@ -149,7 +149,7 @@ class LongCommand {
     if (!made.copy) {
       return Print(JsonObject().Add("created_ms", made.base->until_ms()).Add("relayed_bytes", made.relayed_bytes),
                    made.base, made.changes, "added " + Plural(made.changes, "change"),
-                   "; the archive covers " + CoveredMoments(*made.base));
+                   StrCat("; base ", made.base->number(), " covers ", CoveredMoments(*made.base)));
     }
     RestorePlan content{.moment_ms = made.base ? made.base->until_ms() : made.copy->created_ms(),
                         .copy = *made.copy,
