@@ -1,10 +1,11 @@
 #!/usr/bin/python3
-"""Makes a container image of Debian 12 with the package `terrane`: DIRECTORY/terrane-image, an OCI layout, and
+"""Makes a container image of this machine's Debian with the package `terrane`: DIRECTORY/terrane-image, an OCI layout, and
 DIRECTORY/terrane-image.tar, which podman and docker load.
 
 usage: image.py DIRECTORY      it contains terrane_VERSION_ARCH.deb
 """
 import json
+import platform
 import shlex
 import shutil
 import subprocess
@@ -38,7 +39,7 @@ def make_root(package: Path, root: Path) -> None:
         f'--customize-hook=chmod 755 "$1/usr/local/bin/{ENTRY_POINT.name}"',
         '--customize-hook=ln -s /usr/bin/terrane-mongod "$1/usr/local/bin/mongod"',
         '--customize-hook=rm -f "$1/etc/resolv.conf" "$1/etc/hostname"',
-        "bookworm", root)
+        platform.freedesktop_os_release()["VERSION_CODENAME"], root)  # the package needs the libraries of this release
 
 
 def make_layout(root: Path, image: str, architecture: str) -> None:
