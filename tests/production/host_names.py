@@ -1,7 +1,11 @@
-"""The names to which the HTTP port answers."""
+"""The names to which the HTTP port answers, and those by which a node calls itself."""
 import contextlib
 import http.client
+from typing import Any
 
+import pymongo
+
+from machines import BareMachines
 from network_of_test import Network
 from nodes_of_test import Node
 from site_of_test import Site, free_address, wait_until
@@ -30,6 +34,16 @@ def guard_the_console_of_a_container(site: Site) -> None:
         assert status_of(address, "balancer.example", path) == 200, path
     site.run("user", "create", "admin", "--role", "admin", "--new-password-file", "password", "--proxy", "db1:7420")
     assert status_of(address, "balancer.example", "/") == 200
+
+
+def replace_the_address_of_all_interfaces(site: Site) -> None:
+    machines = BareMachines(site, 1)
+    machines.serve("db1", "--advertise", "db1:7420", "--mongo-replica-set", "rs")
+    proxies: Any = wait_until(lambda: machines.status().get("proxies"), "the proxy has registered")
+    assert [proxy["endpoint"] for proxy in proxies] == ["db1:7420"], proxies
+    admin = pymongo.MongoClient("db1", directConnection=True).admin
+    hosts = wait_until(lambda: admin.command("hello").get("hosts"), "the set has a member")
+    assert hosts == ["db1:27017"], hosts
 
 
 def let_a_reverse_proxy_reach_loopback(site: Site) -> None:

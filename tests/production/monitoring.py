@@ -141,6 +141,24 @@ def lists_cancels_and_traces_requests(site: Site) -> None:
     site.refused("max-request-time", "update", "shop.orders", '{"_id": 1}', '{"$inc": {"n": 1}}', *cluster.login("app"))
 
 
+def stays_healthy_while_a_collection_is_created(site: Site) -> None:
+    cluster, rules = slow_cluster(site)
+    threads = site.ends.enter_context(concurrent.futures.ThreadPoolExecutor())
+    site.ends.callback(set_rules, rules, "")
+    set_rules(rules, "sync log stall")
+    creation = threads.submit(cluster.run, "collection", "create", "shop.new", "--chunks", "1")
+    reports = []
+
+    def names_it() -> bool:
+        reports.append(cluster.status())
+        return "shop.new is not usable yet" in str(reports[-1])
+
+    wait_until(names_it, "status names the collection")
+    assert "shop.new" not in str(reports[-1].get("problems")), reports[-1]
+    set_rules(rules, "")
+    creation.result()
+
+
 def answers_overload_by_name(site: Site) -> None:
     cluster, rules = slow_cluster(site, "--max-requests=3", "--max-requests-per-user=2", "--max-mongo-connections=12",
                                   "--default-deadline=2m")

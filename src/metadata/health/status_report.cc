@@ -126,8 +126,9 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
                                      ", which its resharding keeps for a while (terrane collection reshard ",
                                      entry.record.name(), " --finish)"));
       }
+      // That is normal for a moment. A shard that does not answer is a problem of its own.
       if (entry.record.state() == v1::Collection::CREATING && !IsBeingFilled(entry.record)) {
-        response.add_problems(StrCat("collection ", entry.record.name(),
+        response.add_warnings(StrCat("collection ", entry.record.name(),
                                      " is not usable yet: its shards have not all confirmed their chunks"));
       }
     }

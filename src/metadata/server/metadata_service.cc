@@ -132,6 +132,16 @@ class Watcher : public std::enable_shared_from_this<Watcher> {
   bool over_ = false;
 };
 
+// A peer without an IP address is on this machine, such as the proxy of the leader's own node. Others find it at the
+// leader's host.
+std::string ReachablePeer(const Node& leader, const std::string& peer) {
+  if (peer.starts_with("ip")) return peer;
+  for (const replication::MemberStatus& member : leader.Members()) {
+    if (member.leads && !member.address.starts_with("unix:")) return "ip:" + member.address;
+  }
+  return peer;
+}
+
 }  // namespace
 
 class MetadataService::Impl final : public v1::Metadata::CallbackService {
@@ -147,14 +157,14 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunStream<v1::WatchEvent>(
         context, &executor_,
         [this, from = Revision(request->from_revision()), name = request->watcher(), in_parts = request->in_parts(),
-         answerer = request->answerer(),
-         proxy = DescribeProxy(request->endpoint(), request->feature_level(), context->peer(), request->icu())](
-            std::shared_ptr<EventStream> stream) {
+         answerer = request->answerer(), endpoint = request->endpoint(), level = request->feature_level(),
+         icu = request->icu(), peer = context->peer()](std::shared_ptr<EventStream> stream) {
           // After the barrier, the first event is at least as new as anything that the subscriber has seen at other
           // nodes.
           if (auto status = node_.Barrier(node_.clock()->Now() + kMetadataDeadline); !status.ok()) {
             return stream->Finish(status);
           }
+          const v1::ProxyInfo proxy = DescribeProxy(endpoint, level, ReachablePeer(node_, peer), icu);
           if (auto status = MayHaveRoutes(proxy.feature_level()); !status.ok()) return stream->Finish(status);
           auto watcher = std::make_shared<Watcher>(
               std::move(stream), in_parts, &watch_executor_,
@@ -226,7 +236,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
       TERRANE_RETURN_IF_ERROR(Annotate(CheckEndpoint(request->address()), "address"));
       v1::ReplicaSetHeartbeatRequest heard = *request;
-      heard.set_address(DescribeProxy(request->address(), 0, peer).endpoint());
+      heard.set_address(DescribeProxy(request->address(), 0, ReachablePeer(node_, peer)).endpoint());
       // Drivers send their writes to the primary, so it should be near the leaders.
       const std::vector<std::string> preferred = node_.Read(PreferredRegionsOf);
       if (!preferred.empty() && heard.region() != preferred.front()) heard.set_declines(true);
