@@ -25,7 +25,7 @@ Libraries UsualLibraries();
 
 // The major version, such as 72. 0: the program was built without ICU.
 uint32_t IcuVersionOf(Libraries libraries);
-// The usual libraries, unless only the own ones have this version.
+// The own libraries for their version, and for a newer one that the old ones do not have. Otherwise the usual ones.
 Libraries LibrariesWithIcu(uint32_t version);
 // `name` lacks the version. The own ICU is loaded at its first use, so the C++ client does not need it. Null: not found.
 void* FindInIcu(Libraries libraries, std::string_view name);
