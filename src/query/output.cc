@@ -101,6 +101,7 @@ absl::StatusOr<Output> Output::Parse(std::string_view name, ValueView operand) {
 absl::StatusOr<std::string> Output::UpdateFor(std::string_view result, document::Evaluation* evaluation) const {
   TERRANE_ASSIGN_OR_RETURN(const std::string values, let->ValuesFor(result, evaluation));
   Variables variables = let->With(values);
+  variables.Define("NOW", document::Value::Date(evaluation->now_ms()).view());  // each update is a statement of its own
   std::string update = variables.InPipeline(stages);
   TERRANE_RETURN_IF_ERROR(variables.status());
   return update;

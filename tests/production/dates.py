@@ -5,7 +5,7 @@ from typing import Any
 
 from expression_errors import code_of
 from nodes_of_test import Node, driver
-from site_of_test import Site
+from site_of_test import Cluster, Site
 
 UNKNOWN_ZONE = 40485
 SPELLINGS = {
@@ -58,6 +58,18 @@ def follow_changes_of_the_clock(site: Site) -> None:
     expect(shop, {"$dateTrunc": {"date": datetime(2024, 11, 3, 12), "unit": "day", "timezone": "America/Havana"}}, "2024-11-03T05:00")
     hours = {"startDate": datetime(2024, 10, 3, 15, 45), "endDate": datetime(2024, 10, 5, 15, 45), "unit": "hour"}
     expect(shop, {"$toDate": {"$dateDiff": {**hours, "timezone": "Australia/Lord_Howe"}}}, "1970-01-01T00:00:00.048")
+
+
+def give_all_updated_documents_the_same_now(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "2", "--metadata", "1", secured=False)
+    cluster.run("collection", "create", "shop.orders", "--chunks", "4")
+    orders = cluster.mongo().shop.orders
+    orders.insert_many({"_id": number} for number in range(6000))
+    orders.update_many({}, [{"$set": {"updated": "$$NOW"}}])
+    orders.aggregate([{"$set": {"read": "$$NOW"}},
+                      {"$merge": {"into": "orders", "whenMatched": [{"$set": {"read": "$$new.read", "merged": "$$NOW"}}]}}])
+    [updated], [merged] = orders.distinct("updated"), orders.distinct("merged")
+    assert updated < merged and orders.distinct("read") == [merged]
 
 
 def know_old_names_of_zones(site: Site) -> None:

@@ -181,6 +181,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "MistakesHaveTheCodesOfMongodb": driver_details.give_codes_of_mistakes,
     "DatesAreReadInUsualSpellings": dates.read_usual_spellings,
     "DatesFollowChangesOfTheClock": dates.follow_changes_of_the_clock,
+    "DatesGiveAllUpdatedDocumentsTheSameNow": dates.give_all_updated_documents_the_same_now,
     "DatesKnowOldNamesOfZones": dates.know_old_names_of_zones,
     "AdmitsOnlyFittingPeers": certificates.admits_only_fitting_peers,
     "ForeignCertificatesOpenNoUserByTheirCommonName": foreign_certificates.open_no_user_by_their_common_name,

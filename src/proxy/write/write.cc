@@ -143,7 +143,8 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
     TERRANE_RETURN_IF_ERROR(PlanUpdate(planning.format, listed.update, &statement));
   if (listed.upsert) TERRANE_RETURN_IF_ERROR(CheckUpsert(planning.collection, write->plan));
   statement.set_upsert(listed.upsert);
-  statement.set_now_ms(write->plan.now_ms);
+  const bool update_may_read_now = statement.update().find("$$NOW") != std::string::npos;
+  statement.set_now_ms(update_may_read_now ? planning.now_ms : write->plan.now_ms);
   if (listed.returns) TERRANE_RETURN_IF_ERROR(PlanReturned(planning, listed, write));
   if (listed.multi || !write->plan.full_key()) *statement.mutable_search() = *listed.search;
   if (listed.multi) write->checksum = ChecksumBeforePinning(planning, listed, statement);

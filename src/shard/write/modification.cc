@@ -24,6 +24,11 @@ document::NextTimestamp TimestampsOf(Proposer* proposer) {
   return [proposer] { return document::TimestampOf(proposer->NextTime()); };
 }
 
+// $currentDate takes the time of the write. For stages, $$NOW is that of the statement, unless an older proxy sent none.
+int64_t TimeFor(const document::Update& update, int64_t now_ms, int64_t wall_ms) {
+  return update.may_change_every_path() && now_ms != 0 ? now_ms : wall_ms;
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<std::string>> WithTimestamps(const Core& core, const v1::Route& route,
@@ -122,7 +127,8 @@ absl::Status Modification::CheckForReplicas(std::string_view document) const {
 
 absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::string_view shard_key, int64_t wall_ms,
                                                 std::string* paths) const {
-  auto changed = update_.ApplyToMatch(filter_, document, wall_ms, KeptPaths(), next_timestamp_, paths);
+  auto changed =
+      update_.ApplyToMatch(filter_, document, TimeFor(update_, now_ms_, wall_ms), KeptPaths(), next_timestamp_, paths);
   if (!changed.ok()) return rpc::WithReason(changed.status(), v1::ErrorDetail::BAD_UPDATE);
   FillTimestamps(&*changed);
   if (may_change_shard_key_) {
@@ -190,7 +196,8 @@ absl::Status Modification::Change(std::string_view document, std::string_view sh
 }
 
 absl::StatusOr<std::string> Modification::Upsert(std::optional<std::string_view> shard_key, int64_t wall_ms) const {
-  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), wall_ms, KeptPaths(), next_timestamp_);
+  auto made = update_.ApplyAsUpsert(plain_filter_.value_or(filter_), TimeFor(update_, now_ms_, wall_ms), KeptPaths(),
+                                    next_timestamp_);
   if (!made.ok()) return rpc::WithReason(made.status(), v1::ErrorDetail::BAD_UPDATE);
   std::string document = document::WithId(*made);
   FillTimestamps(&document);
