@@ -14,6 +14,7 @@
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/backup_jobs.pb.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
 
 namespace terrane::access {
@@ -266,7 +267,8 @@ bool ChangesData(const Message& statement) {
   const auto* const type = statement.GetDescriptor();
   return type == v1::CommitRequest::descriptor() || type == v1::ApplyRequest::descriptor() ||
          type == v1::RestoreCollectionRequest::descriptor() || type == v1::LoadChunksRequest::descriptor() ||
-         ChangesData(RuleFor(type).actions);
+         type == v1::ShardCollectionRequest::descriptor() || type == v1::ReshardRequest::descriptor() ||
+         type == v1::SpreadCollectionRequest::descriptor() || ChangesData(RuleFor(type).actions);
 }
 
 }  // namespace terrane::access

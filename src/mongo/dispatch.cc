@@ -83,7 +83,8 @@ Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status ad
 bool CommandChangesData(Command& command, const KnownCommand& known) {
   if (known.run != Aggregate) {
     return known.right.writes || access::ChangesData(known.right.actions) || known.run == CommitTransaction ||
-           known.run == CloneCollectionAsCapped;
+           known.run == CloneCollectionAsCapped || known.run == ShardCollection || known.run == ReshardCollection ||
+           known.run == RefineCollectionShardKey || known.run == UnshardCollection;
   }
   const ValueView stages = command.arguments.Any("pipeline").value_or(ValueView());
   return stages.IsContainer() && document::WritingStage(stages.AsDocument()).has_value();

@@ -1,6 +1,7 @@
 """MongoDB's commands for inspection and upkeep. Each is checked by its effect, or is refused by name."""
 import concurrent.futures
 import datetime
+import functools
 import hashlib
 import threading
 from pathlib import Path
@@ -139,6 +140,11 @@ def lock_holds_writes_at_all_proxies(site: Site) -> None:
     shop = cluster.mongo().shop
     expect_code(50, lambda: shop.command("drop", "orders", maxTimeMS=50))
     expect_code(50, lambda: shop.orders.aggregate([{"$out": "copy"}], maxTimeMS=50))
+    for command, name in ("shardCollection", "shop.new"), ("reshardCollection", "shop.orders"):
+        expect_code(50, functools.partial(shop.client.admin.command, command, name, key={"n": 1}, maxTimeMS=50))
+    resharding = site.attempt("collection", "reshard", "shop.orders", "--shard-key", '{"n": 1}', "--deadline", "500ms",
+                              "--dir", str(cluster.directory))
+    assert "fsyncLock" in resharding.stderr, resharding
     assert "fsyncLock" in site.attempt("insert", "shop.orders", '{"n": -1}', "--deadline", "500ms", "--dir", str(cluster.directory)).stderr
     assert second.admin.command("currentOp")["fsyncLock"] and "fsyncUnlock" in str(cluster.status()["warnings"])
     assert orders.distinct("n") == [frozen]
