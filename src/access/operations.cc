@@ -211,7 +211,7 @@ absl::Status Operations::End(Running* running, absl::Status status) {
 void Operations::Count(const Running& running, const workload::EndedRequest& ended) {
   const workload::Query& query = running.operation.query;
   // Someone who looks for a cause must not change the figures.
-  if (query.operation == "explain" || query.operation == "Explain") return;
+  if (query.operation == "explain" || query.operation == "Explain" || running.operation.explains) return;
   thread_local std::string key;
   key.clear();
   ended.continues ? void(key = workload::KeyOf(*running.continued)) : workload::AppendKey(query, &key);

@@ -46,6 +46,7 @@ def measure(cluster: Cluster, dbs: list[Any]) -> dict[str, Any]:
         for query in planted(dbs[n % 2]):
             query(n)
     normal_traffic(dbs[0])
+    dbs[0].command("aggregate", "orders", pipeline=[{"$match": {"only explained": 1}}], explain=True)
 
     def when_complete() -> list[Any] | None:
         listed: list[Any] = cluster.ask("queries", "shop.orders", "--limit", "0", "--order", "read")["queries"]
@@ -63,6 +64,8 @@ def finds_slow_queries_and_their_indexes(site: Site) -> None:
     assert [query["figures"]["calls"] for _, query in slow] == [10] * 5, slow
     assert not any(query["proposals"] for query in list(before.values())[5:])
     assert before['{"customer": ?}find']["plan"] == "index customer_1" and before['{"_id": ?}find']["plan"] == "key"
+    assert "only explained" not in json.dumps(before)
+    assert "because the hint says so" in cluster.run("explain", "shop.orders", '{"customer": 1}', "--hint", "$natural")
     text = cluster.run("queries")
     print(text)
     assert SECRET not in text + json.dumps(before) + cluster.log("p1") and "\x1b" not in text

@@ -21,7 +21,8 @@ void AddStageToPlan(const v1::PlanStage& stage, v1::SearchPlan* plan) {
   for (const v1::PlanStage& input : stage.inputs()) AddStageToPlan(input, plan);
 }
 
-std::string WhyChosen(const search::Plans& plans, bool by_index, const IndexesOfCopy* all) {
+std::string WhyChosen(const search::Plans& plans, bool by_index, std::string_view hint, const IndexesOfCopy* all) {
+  if (hint == "$natural") return "the hint says so";
   if (plans.candidates.size() > 1) return StrCat("that costs the least of ", plans.candidates.size(), " plans");
   if (by_index) return "the index has the matches in their order";
   if (plans.documents->helps) return "the filter names the shard key";
@@ -66,7 +67,7 @@ absl::Status ExplainPage(const Core& core, const CallState& call, const v1::Shar
   v1::ShardPlans plans;
   search->Explain(&plans);
   for (const v1::PlanStage& stage : plans.chosen()) AddStageToPlan(stage, &plan);
-  plan.set_why(WhyChosen(search->plans(), !plan.index().empty(),
+  plan.set_why(WhyChosen(search->plans(), !plan.index().empty(), request.hint(),
                          core.applier->IndexesOf(CopyId(request.route().copy_id())).get()));
   response->set_done(search->done());
   if (const auto& reached = search->reached()) response->set_resume(EncodeResume(reached->shard_key, reached->id));
