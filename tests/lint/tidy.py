@@ -51,18 +51,23 @@ def can_share(file: Path) -> bool:
 
 
 def plan(build: Path, files: list[Path]) -> list[Unit]:
-    """Returns the units, largest first. A file without a compile command, such as a header, is a unit by itself."""
+    """Returns the units, largest first. A file without a compile command, such as a header, is a unit by itself.
+
+    It gets the command of a file in its folder. clang-tidy would take that of a file with a similar name, from any library.
+    """
     sharing = {file: can_share(file) for file in files}
     groups: dict[tuple[str, str, tuple[str, ...]], set[Path]] = {}
+    of_folder: dict[Path, tuple[str, tuple[str, ...]]] = {}
     for entry in json.loads((build / "compile_commands.json").read_text()):
         file = Path(entry["directory"], entry["file"]).resolve()
+        words = shlex.split(entry["command"])
+        command = tuple(words[:words.index("-o")])  # CMake ends each command with -o OUTPUT -c INPUT
+        of_folder.setdefault(file.parent, (entry["directory"], command))
         if file in sharing:
-            words = shlex.split(entry["command"])
-            command = tuple(words[:words.index("-o")])  # CMake ends each command with -o OUTPUT -c INPUT
             library = os.path.dirname(words[len(command) + 1].partition(".dir/")[0])
             groups.setdefault((library if sharing[file] else str(file), entry["directory"], command), set()).add(file)
     units = [Unit(sorted(group), directory, command) for (_, directory, command), group in groups.items()]
-    units += [Unit([file]) for file in sorted(set(files).difference(*groups.values()))]
+    units += [Unit([file], *of_folder.get(file.parent, ("", ()))) for file in sorted(set(files).difference(*groups.values()))]
     return sorted(units, key=lambda unit: -sum(file.stat().st_size for file in unit.files))
 
 
@@ -70,6 +75,14 @@ def tidy(build: Path, options: list[str], file: Path) -> tuple[bool, str]:
     result = subprocess.run(["clang-tidy", "-p", str(build), "--quiet", *options, str(file)],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
     return result.returncode == 0, re.sub(r"(?m)^\d+ .* generated\.\n", "", result.stdout)
+
+
+def tidy_as(unit: Unit, options: list[str], file: Path, *flags: str) -> tuple[bool, str]:
+    """Checks the file with the command of the unit."""
+    with tempfile.TemporaryDirectory() as work:
+        entry = {"directory": unit.directory, "file": str(file), "arguments": [*unit.command, *flags, "-c", str(file)]}
+        Path(work, "compile_commands.json").write_text(json.dumps([entry]))
+        return tidy(Path(work), options, file)
 
 
 def tidy_joined(options: list[str], unit: Unit) -> tuple[bool, str]:
@@ -83,15 +96,14 @@ def tidy_joined(options: list[str], unit: Unit) -> tuple[bool, str]:
         joined = Path(work, "unit.cc")
         joined.write_text("".join(lines))
         shutil.copy(CONFIG, work)
-        arguments = [*unit.command, *sorted({f"-iquote{file.parent}" for file in unit.files}), "-c", str(joined)]
-        entry = {"directory": unit.directory, "file": str(joined), "arguments": arguments}
-        Path(work, "compile_commands.json").write_text(json.dumps([entry]))
-        passed, output = tidy(Path(work), options, joined)
+        passed, output = tidy_as(unit, options, joined, *sorted({f"-iquote{file.parent}" for file in unit.files}))
     return passed, re.sub(re.escape(str(joined)) + r":(\d+)", lambda match: places[int(match[1]) - 1], output)
 
 
 def check(build: Path, options: list[str], unit: Unit) -> bool:
-    if len(unit.files) == 1:
+    if unit.files[0].suffix == ".h" and unit.command:
+        passed, output = tidy_as(unit, options, unit.files[0], "-xc++-header")
+    elif len(unit.files) == 1:
         passed, output = tidy(build, options, unit.files[0])
     else:
         passed, output = tidy_joined(options, unit)

@@ -1,7 +1,6 @@
 """The names to which the HTTP port answers, and those by which a node calls itself."""
 import contextlib
 import http.client
-from typing import Any
 
 import pymongo
 
@@ -39,11 +38,11 @@ def guard_the_console_of_a_container(site: Site) -> None:
 def replace_the_address_of_all_interfaces(site: Site) -> None:
     machines = BareMachines(site, 1)
     machines.serve("db1", "--advertise", "db1:7420", "--mongo-replica-set", "rs")
-    proxies: Any = wait_until(lambda: machines.status().get("proxies"), "the proxy has registered")
-    assert [proxy["endpoint"] for proxy in proxies] == ["db1:7420"], proxies
+    wait_until(lambda: bool(machines.status().get("proxies")), "the proxy has registered")
+    assert [proxy["endpoint"] for proxy in machines.status()["proxies"]] == ["db1:7420"], machines.status()
     admin = pymongo.MongoClient("db1", directConnection=True).admin
-    hosts = wait_until(lambda: admin.command("hello").get("hosts"), "the set has a member")
-    assert hosts == ["db1:27017"], hosts
+    wait_until(lambda: bool(admin.command("hello").get("hosts")), "the set has a member")
+    assert admin.command("hello")["hosts"] == ["db1:27017"]
 
 
 def let_a_reverse_proxy_reach_loopback(site: Site) -> None:
