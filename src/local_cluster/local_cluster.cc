@@ -178,8 +178,7 @@ absl::Status CheckTls(const rpc::TlsFiles& tls, bool netns) {
 // Whether these flags or the environment may contain the setting `cache`, directly or in a file.
 bool MaySetCache(const std::vector<std::string>& flags) {
   const auto may = [](const std::string& flag) { return flag.starts_with("--cache") || flag.starts_with("--config"); };
-  return getenv("TERRANE_CACHE") != nullptr || getenv("TERRANE_CONFIG") != nullptr ||
-         std::any_of(flags.begin(), flags.end(), may);
+  return getenv("TERRANE_CACHE") != nullptr || std::any_of(flags.begin(), flags.end(), may);
 }
 
 absl::Status NoSuchProcess(const ClusterFile& file, std::string_view name) {
@@ -343,7 +342,7 @@ absl::Status LocalCluster::Launch(const ClusterFile& file, ClusterProcess* proce
   options.output = directory / "stdout";
   options.working_directory = directory;
   // These variables may have been set for another cluster.
-  options.without_variables = {"TERRANE_TLS_CERTIFICATE", "TERRANE_TLS_KEY", "TERRANE_TLS_CA"};
+  options.without_variables = {"TERRANE_TLS_CERTIFICATE", "TERRANE_TLS_KEY", "TERRANE_TLS_CA", "TERRANE_CONFIG"};
   if (file.network) options.network_namespace = file.network->Namespaces().PathOf(process->name);
   absl::StatusOr<ProcessId> started = spawner_->Start(std::move(options));
   if (!started.ok()) return Annotate(started.status(), "starting " + process->name);

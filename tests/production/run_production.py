@@ -335,6 +335,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "MongodRunsFromAConfigurationFile": stand_in.runs_from_a_configuration_file,
     "MongodRefusesWhatItCannotObey": stand_in.refuses_what_it_cannot_obey,
     "MongodDemandsLoginsAndTlsWhenAsked": stand_in.demands_logins_and_tls_when_asked,
+    "MongodIgnoresTheSettingsFileOfANode": stand_in.ignores_the_settings_file_of_a_node,
     "MongodFormsAReplicaSet": stand_in.forms_a_replica_set,
     "MongodRefillsAnEmptiedMember": stand_in.refills_an_emptied_member,
     "MongodKeepsChunksMoving": stand_in.keeps_chunks_moving,

@@ -12,7 +12,7 @@ from typing import Any
 import pymongo
 from pymongo.errors import ConnectionFailure, OperationFailure
 
-from site_of_test import PASSWORD, Site, free_address, wait_until
+from site_of_test import PASSWORD, Cluster, Site, free_address, wait_until
 
 READY = "Waiting for connections"
 PRIMARY = "Transition to primary complete; database writes are now permitted"
@@ -177,6 +177,14 @@ def demands_logins_and_tls_when_asked(site: Site) -> None:
     with contextlib.suppress(ConnectionFailure):
         assert not server.client(serverSelectionTimeoutMS=200).admin.command("ping"), "it answers without TLS"
     server.stop(**tls, **LOGIN)
+
+
+def ignores_the_settings_file_of_a_node(site: Site) -> None:
+    """So does a local cluster."""
+    (site.work / "node.toml").write_text('dir = "node"\n')
+    site.environment["TERRANE_CONFIG"] = "node.toml"
+    Mongod(site).start().client().shop.orders.insert_one({})
+    assert Cluster(site, "--shards", "1", "--metadata", "1", secured=False).is_healthy()
 
 
 def forms_a_replica_set(site: Site) -> None:

@@ -126,7 +126,8 @@ absl::Status ChooseLogins(const Options& options, node::NodeOptions* node) {
 absl::Status ChooseLimits(const Options& options, Settings* settings) {
   shard::ShardServerOptions& shard = settings->node.shard_server;
   shard.store_memory = UsualStoreMemory(MemoryForThisProcess());
-  // The limits of terrane serve, with their variables of the environment.
+  // The limits of terrane serve, with their variables of the environment. Its file has other settings too.
+  unsetenv("TERRANE_CONFIG");
   CommandLine line("terrane-mongod", "", "");
   DefineShardLimits(&line, &shard);
   DefineProxyLimits(&line, &settings->node.proxy);
