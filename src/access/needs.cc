@@ -264,11 +264,13 @@ bool ChangesData(const Message& statement) {
         aggregate->format() == v1::EXTENDED_JSON ? StagesOfJson(aggregate->pipeline()) : aggregate->pipeline();
     return document::ValidateStructure(stages).ok() && document::WritingStage(stages).has_value();
   }
+  if (const auto* const spread = dynamic_cast<const v1::SpreadCollectionRequest*>(&statement))
+    return !spread->dry_run();
   const auto* const type = statement.GetDescriptor();
   return type == v1::CommitRequest::descriptor() || type == v1::ApplyRequest::descriptor() ||
          type == v1::RestoreCollectionRequest::descriptor() || type == v1::LoadChunksRequest::descriptor() ||
          type == v1::ShardCollectionRequest::descriptor() || type == v1::ReshardRequest::descriptor() ||
-         type == v1::SpreadCollectionRequest::descriptor() || ChangesData(RuleFor(type).actions);
+         ChangesData(RuleFor(type).actions);
 }
 
 }  // namespace terrane::access

@@ -84,7 +84,7 @@ bool CommandChangesData(Command& command, const KnownCommand& known) {
   if (known.run != Aggregate) {
     return known.right.writes || access::ChangesData(known.right.actions) || known.run == CommitTransaction ||
            known.run == CloneCollectionAsCapped || known.run == ShardCollection || known.run == ReshardCollection ||
-           known.run == RefineCollectionShardKey || known.run == UnshardCollection;
+           known.run == RefineCollectionShardKey || known.run == UnshardCollection || known.run == MoveCollection;
   }
   const ValueView stages = command.arguments.Any("pipeline").value_or(ValueView());
   return stages.IsContainer() && document::WritingStage(stages.AsDocument()).has_value();

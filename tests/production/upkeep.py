@@ -142,6 +142,8 @@ def lock_holds_writes_at_all_proxies(site: Site) -> None:
     expect_code(50, lambda: shop.orders.aggregate([{"$out": "copy"}], maxTimeMS=50))
     for command, name in ("shardCollection", "shop.new"), ("reshardCollection", "shop.orders"):
         expect_code(50, functools.partial(shop.client.admin.command, command, name, key={"n": 1}, maxTimeMS=50))
+    expect_code(50, lambda: shop.client.admin.command("moveCollection", "shop.absent", toShard="s2", maxTimeMS=50))
+    assert "would be spread" in cluster.run("collection", "spread", "shop.orders", "--dry-run")
     resharding = site.attempt("collection", "reshard", "shop.orders", "--shard-key", '{"n": 1}', "--deadline", "500ms",
                               "--dir", str(cluster.directory))
     assert "fsyncLock" in resharding.stderr, resharding
