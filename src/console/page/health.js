@@ -6,7 +6,6 @@ const ADVICE = [
   [/^no further/, 'Bring the missing ones back before you stop or upgrade anything.'],
   [/^replica .* waits/, 'The log of that replica says more.'],
   [/^move /, 'Wait, or abort the move below; its chunk then stays where it is.'],
-  [/is not usable yet/, 'Start the shards that do not answer.'],
   [/^no shard has registered/, 'Start a shard with the addresses of this metadata service.'],
 ];
 
