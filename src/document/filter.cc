@@ -6,9 +6,11 @@
 
 #include "common/error_kind.h"
 #include "common/status.h"
+#include "document/builder.h"
 #include "document/filter/expression_errors.h"
 #include "document/filter/filter_node.h"
 #include "document/filter/sorted_values.h"
+#include "document/filter/whole_part.h"
 #include "document/reference.h"
 #include "document/search/ranked_filter.h"
 #include "document/validate.h"
@@ -149,8 +151,8 @@ absl::StatusOr<NodePtr> ParseMod(std::string_view path, ValueView operand) {
   std::vector<int64_t> numbers;
   if (operand.type() == Type::kArray) {
     for (const Field& field : Fields(operand.AsDocument())) {
-      std::optional<int64_t> number = field.value.ToInt64();
-      if (!number) return Wrong(path, "$mod", "needs whole numbers");
+      std::optional<int64_t> number = WholePartOf(field.value);
+      if (!number) return Wrong(path, "$mod", "needs numbers that fit into 64 bits");
       numbers.push_back(*number);
     }
   }
@@ -344,6 +346,21 @@ absl::StatusOr<NodePtr> ParseExpression(ValueView operand, const ExpressionsAllo
   return node;
 }
 
+absl::StatusOr<NodePtr> ParseSampleRate(ValueView rate, const ExpressionsAllowed* allowed) {
+  if (!rate.IsNumber() || Compare(rate, Value::Int32(0)) < 0 || Compare(rate, Value::Int32(1)) > 0)
+    return InvalidArgument("filter operator $sampleRate needs a number from 0 to 1");
+  if (allowed == nullptr || !allowed->now_ms) return InvalidArgument("filter operator $sampleRate is not allowed here");
+  const std::string expression =
+      Builder().Append("$lt", ArrayBuilder().Add(Builder().Append("$rand", Builder())).Add(rate)).Finish();
+  return ParseExpression(ValueView(Type::kDocument, expression), allowed);
+}
+
+absl::StatusOr<NodePtr> ParseAlways(const Field& field) {
+  if (field.value.ToInt64() != 1)
+    return Invalid(ErrorKind::kBadSyntax, "filter operator ", field.name, " needs the number 1");
+  return field.name == "$alwaysTrue" ? MakeNode(Kind::kAnd) : Negate(MakeNode(Kind::kAnd));
+}
+
 absl::StatusOr<NodePtr> ParseLogical(const Field& field, const ExpressionsAllowed* expressions) {
   Kind kind = field.name == "$and" ? Kind::kAnd : field.name == "$or" ? Kind::kOr : Kind::kNor;
   NodePtr node = MakeNode(kind);
@@ -393,6 +410,8 @@ absl::StatusOr<NodePtr> ParseOuterOperator(const Field& field, const Expressions
   if (field.name == "$comment") return MakeNode(Kind::kAnd);
   if (field.name == "$and" || field.name == "$or" || field.name == "$nor") return ParseLogical(field, expressions);
   if (field.name == "$expr") return ParseExpression(field.value, expressions);
+  if (field.name == "$sampleRate") return ParseSampleRate(field.value, expressions);
+  if (field.name == "$alwaysTrue" || field.name == "$alwaysFalse") return ParseAlways(field);
   if (field.name == "$jsonSchema") return ParseSchemaOperator(field.value);
   if (field.name == kCollationOperator)
     return InvalidArgument("filter operator $collation must be at the top level, once");

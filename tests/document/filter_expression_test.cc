@@ -60,6 +60,25 @@ TEST(FilterExpressionTest, SelectsFailsOnlyIfTheFilterAsksForIt) {
   EXPECT_FALSE(selects(R"({"$expr": {"$divide": [1, "$a"]}, "a": {"$ne": 0}, "$exprErrors": "fail"})").value());
 }
 
+TEST(FilterExpressionTest, SampleRateSelectsItsShareOfDocuments) {
+  const auto selected = [](const char* spec) {
+    const Filter filter = Filter::Parse(Doc(spec), kNow).value();
+    int count = 0;
+    for (int id = 0; id < 4000; ++id) count += filter.Matches(Doc(StrCat(R"({"_id": )", id, "}"))) ? 1 : 0;
+    return count;
+  };
+  EXPECT_EQ(selected(R"({"$sampleRate": 0})"), 0);
+  EXPECT_NEAR(selected(R"({"$sampleRate": 0.25})"), 1000, 120);
+  EXPECT_EQ(selected(R"({"$sampleRate": 1})"), 4000);
+  constexpr const char* kOutOfRange = "filter operator $sampleRate needs a number from 0 to 1";
+  Check({
+      {"{}", R"({"$sampleRate": 1.5})", kOutOfRange},
+      {"{}", R"({"$sampleRate": {"$numberDouble": "NaN"}})", kOutOfRange},
+      {"{}", R"({"$sampleRate": "$a"})", kOutOfRange},
+      {"{}", R"({"a": {"$elemMatch": {"b": 1, "$sampleRate": 1}}})", "filter operator $sampleRate is not allowed here"},
+  });
+}
+
 TEST(FilterExpressionTest, RefusesByName) {
   Check({
       {"{}", R"({"$expr": {"$foo": 1}})", "filter operator $expr: expression operator $foo is not supported"},

@@ -398,8 +398,20 @@ TEST(FilterTest, ArrayOperators) {
   });
 }
 
+TEST(FilterTest, AlwaysTrueAndAlwaysFalse) {
+  Check({
+      {R"({"a": 7})", R"({"$alwaysTrue": 1})", true},
+      {R"({"a": 7})", R"({"$alwaysTrue": 1.0, "a": 8})", false},
+      {R"({"a": 7})", R"({"$alwaysFalse": 1, "a": 7})", false},
+      {R"({"a": 7})", R"({"$or": [{"$alwaysFalse": 1}, {"a": 7}]})", true},
+      {R"({"a": 7})", R"({"$nor": [{"$alwaysFalse": 1}]})", true},
+  });
+}
+
 TEST(FilterTest, Mod) {
   Check({
+      {R"({"a": 7})", R"({"a": {"$mod": [2.9, 1.9]}})", true},
+      {R"({"a": 7})", R"({"a": {"$mod": [{"$numberDecimal": "3.5"}, -0.5]}})", false},
       {R"({"a": 7})", R"({"a": {"$mod": [5, 2]}})", true},
       {R"({"a": 8})", R"({"a": {"$mod": [5, 2]}})", false},
       {R"({"a": -7})", R"({"a": {"$mod": [5, -2]}})", true},
@@ -447,7 +459,11 @@ TEST(FilterTest, RefusesByName) {
   EXPECT_EQ(Refusal(R"({"a": {"$mod": [5]}})"),
             "filter operator $mod of field 'a' needs an array of divisor and remainder");
   EXPECT_EQ(Refusal(R"({"a": {"$mod": [0, 1]}})"), "filter operator $mod of field 'a' has the divisor 0");
-  EXPECT_EQ(Refusal(R"({"a": {"$mod": [1.5, 1]}})"), "filter operator $mod of field 'a' needs whole numbers");
+  EXPECT_EQ(Refusal(R"({"a": {"$mod": [0.5, 1]}})"), "filter operator $mod of field 'a' has the divisor 0");
+  for (const char* filter : {R"({"a": {"$mod": [1e30, 1]}})", R"({"a": {"$mod": [2, "1"]}})"})
+    EXPECT_EQ(Refusal(filter), "filter operator $mod of field 'a' needs numbers that fit into 64 bits");
+  EXPECT_EQ(Refusal(R"({"$alwaysTrue": 0})"), "filter operator $alwaysTrue needs the number 1");
+  EXPECT_EQ(Refusal(R"({"$alwaysFalse": true})"), "filter operator $alwaysFalse needs the number 1");
   EXPECT_EQ(Refusal(R"({"a": {"$not": 5}})"),
             "filter operator $not of field 'a' needs operators or a regular expression");
   EXPECT_EQ(Refusal(R"({"a": {"$all": 5}})"), "filter operator $all of field 'a' needs an array: it is of type int");

@@ -6,6 +6,7 @@
 #include "document/expression/field_finder.h"
 #include "document/expression/plain_numbers.h"
 #include "document/filter/filter_node.h"
+#include "document/filter/whole_part.h"
 #include "document/number.h"
 
 namespace terrane::document {
@@ -52,24 +53,9 @@ bool HasType(const FilterNode& node, ValueView value) {
   return std::find(node.types.begin(), node.types.end(), value.type()) != node.types.end();
 }
 
-// The number without its fraction. nullopt: it is not finite or does not fit.
-std::optional<int64_t> Truncate(ValueView value) {
-  if (value.type() == Type::kDouble) {
-    const double number = std::trunc(value.AsDouble());
-    if (number >= -0x1p63 && number < 0x1p63) return static_cast<int64_t>(number);
-    return std::nullopt;
-  }
-  if (value.type() != Type::kDecimal128) return AsInteger(value);
-  DecimalParts parts = TakeApart(value.AsDecimal128());
-  if (parts.kind != DecimalParts::Kind::kFinite) return std::nullopt;
-  for (; parts.exponent < 0 && parts.coefficient > 0; ++parts.exponent) parts.coefficient /= 10;
-  if (parts.coefficient == 0) return 0;
-  return Value::Decimal(PutTogether(parts)).view().ToInt64();
-}
-
 bool ModMatches(const FilterNode& node, ValueView value) {
   if (!value.IsNumber()) return false;
-  const std::optional<int64_t> whole = Truncate(value);
+  const std::optional<int64_t> whole = WholePartOf(value);
   if (!whole) return false;
   // INT64_MIN % -1 overflows.
   return (node.divisor == -1 ? 0 : *whole % node.divisor) == node.number;
