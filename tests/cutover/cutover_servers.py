@@ -19,6 +19,7 @@ import pymysql  # type: ignore[import]
 LONG = os.environ.get("TERRANE_LONG") == "1"
 LIFETIME = "3000" if LONG else "400"
 PASSWORD = "a long password"
+SYSTEM_ZONE = "America/New_York"  # of MySQL's machine; it counts after SET GLOBAL time_zone = 'SYSTEM'
 MYSQLD = os.environ.get("TERRANE_MYSQLD")  # MySQL's server; without it, Debian's MariaDB
 
 
@@ -55,7 +56,7 @@ class Mysql:
              "--server-id=1", "--binlog-format=ROW", "--sync-binlog=1", "--log-bin-trust-function-creators=1",
              "--default-time-zone=+00:00", "--character-set-server=utf8mb4", "--max-allowed-packet=20M",
              f"--innodb-buffer-pool-size={1024 if LONG else 64}M"],
-            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+            stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env=dict(os.environ, TZ=SYSTEM_ZONE))
 
         def answers() -> bool:
             assert self.process.poll() is None, (self.directory / "log").read_text()

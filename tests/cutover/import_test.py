@@ -24,6 +24,14 @@ class Import(CutoverCase):
         self.assertEqual(column_types.typed(self.db.things.find_one(1)), column_types.typed({"_id": 1} | column_types.DOCUMENT))
         self.assertEqual(self.db.things.find_one(2), {"_id": 2})
 
+    def test_reads_times_in_the_zone_of_the_servers_machine(self) -> None:
+        # Summer time began in April until 2006.
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY, at DATETIME)", "SET GLOBAL time_zone = 'SYSTEM'",
+                 "INSERT INTO t VALUES (1, '2024-01-20 12:00'), (2, '2024-03-20 12:00'), (3, '2004-03-20 12:00')")
+        self.addCleanup(self.sql, "SET GLOBAL time_zone = '+00:00'")
+        self.assertIn("the server's offsets since 1970", self.run_import())
+        self.assertEqual([document["at"].hour for document in self.db.t.find().sort("_id")], [17, 16, 17])
+
     def test_embeds_rows_and_builds_indexes(self) -> None:
         shop.create(self, 9000)
         self.sql("UPDATE customers SET mail = NULL WHERE id < 3")
@@ -98,11 +106,11 @@ class Import(CutoverCase):
         self.assertIn("error 2026", self.output("import", "--from", with_tls.replace("right", "wrong"), code=1))
 
     def test_plan_says_how_to_mend_each_problem(self) -> None:
-        self.sql("CREATE TABLE t (id INT PRIMARY KEY, name TEXT) ENGINE = MyISAM", "SET GLOBAL binlog_format = 'MIXED'")
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY, name TEXT, size ENUM('s')) ENGINE = MyISAM", "SET GLOBAL binlog_format = 'MIXED'")
         self.addCleanup(self.sql, "SET GLOBAL binlog_format = 'ROW'")
         first = self.command("cutover", "plan", self.uri, "--json", code=1)
         Path(self.file).write_text(first.stdout)
-        self.assertIn("Terrane does not: t.name", first.stderr)
+        self.assertIn("Terrane does not: t.name, t.size", first.stderr)
         self.assertIn("binlog_format is MIXED. To mend it: SET GLOBAL", self.cutover("run", code=1))
         for finding in map(json.loads, first.stderr.splitlines()):
             if finding["level"] == "before run":

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "absl/strings/str_format.h"
 #include "common/status.h"
 #include "common/suggest.h"
 #include "common/units.h"
 #include "cutover/mysql/catalog.h"
 #include "cutover/mysql/gate.h"
+#include "cutover/mysql/time_zone.h"
 #include "relational/sql_text.h"
 
 namespace terrane::cutover {
@@ -18,23 +18,6 @@ using relational::QuoteName;
 constexpr int64_t kSampledRows = 100'000, kSampledEmbeddedRows = 1'000'000;
 // Low on purpose: Terrane's rate on two slow cores.
 constexpr double kEstimatedRowsPerSecond = 11'500;
-
-absl::StatusOr<std::string> TimeZoneOfServer(Connection& mysql, std::vector<Finding>* findings) {
-  TERRANE_ASSIGN_OR_RETURN(const auto rows,
-                           mysql.Query("SELECT @@global.time_zone, @@system_time_zone, TIMESTAMPDIFF(MINUTE, NOW(), "
-                                       "CONVERT_TZ(NOW(), '+00:00', @@global.time_zone))"));
-  const relational::Row& row = rows.at(0);
-  if (row[0] == "SYSTEM" && row[1] == "UTC") return "UTC";
-  if (row[0] != "SYSTEM" && relational::ParseTimeZone(row[0].value_or("")).ok()) return *row[0];
-  const int64_t minutes = NumberOf(row[2]);
-  std::string zone =
-      absl::StrFormat("%c%02d:%02d", minutes < 0 ? '-' : '+', std::abs(minutes) / 60, std::abs(minutes) % 60);
-  findings->push_back(
-      {Finding::Level::kNote,
-       StrCat("the server calls its time zone ", row[1].value_or(""), ", so DATETIME columns are read as ", zone,
-              ". If the zone has summer time, give \"time_zone\" in the mapping a name such as Europe/Berlin")});
-  return zone;
-}
 
 absl::StatusOr<relational::TableRule> DefaultRule(Connection& mysql, const relational::Table& table,
                                                   std::vector<Finding>* findings) {
@@ -100,7 +83,9 @@ void NoteTables(const relational::Model& model, std::vector<Finding>* findings) 
     rows += shape->table.estimated_rows;
     mapped.insert(shape->table.name);
     for (const relational::Column& column : shape->table.columns) {
-      if (column.IgnoresCase()) without_case.push_back(StrCat(shape->table.name.table, ".", column.name));
+      const bool is_caseless_enum = column.kind == relational::Kind::kEnum && column.collation.ends_with("_ci");
+      if (column.IgnoresCase() || is_caseless_enum)
+        without_case.push_back(StrCat(shape->table.name.table, ".", column.name));
     }
   }
   const auto note = [&](std::string text) { findings->push_back({Finding::Level::kNote, std::move(text)}); };
@@ -129,7 +114,9 @@ absl::StatusOr<relational::Mapping> DefaultMapping(Connection& mysql, const rela
                                                    const std::string& database, const std::string& table,
                                                    std::vector<Finding>* findings) {
   relational::Mapping mapping{.source = source, .name = source.database, .database = database};
-  TERRANE_ASSIGN_OR_RETURN(mapping.time_zone, TimeZoneOfServer(mysql, findings));
+  TERRANE_ASSIGN_OR_RETURN(const ServerZone zone, FindServerZone(mysql));
+  mapping.time_zone = zone.name;
+  if (!zone.note.empty()) findings->push_back({Finding::Level::kNote, zone.note});
   TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> names, ListTables(mysql, source.database));
   if (!table.empty() && std::find(names.begin(), names.end(), table) == names.end())
     return NotFound("MySQL has no table ", source.database, ".", table, DidYouMean(table, names));
