@@ -30,7 +30,7 @@ struct NamedDocuments {
 
 struct CopyResult {
   bool created = false;
-  bool compared = false;  // false: the whole collection is in `not_copied`
+  bool compared = false;  // false: it is a view, or the whole collection is in `not_copied`
   int64_t written = 0;    // documents that this run has inserted or replaced
   int64_t indexes = 0;    // of the source that are ready in the target
   int64_t source_documents = 0;

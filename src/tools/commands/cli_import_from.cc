@@ -36,9 +36,10 @@ void PrintNamed(const Cli& cli, std::string_view label, const NamedDocuments& li
 }
 
 void PrintCopy(const Cli& cli, const std::string& name, const CopyResult& result, bool compare_only, double seconds) {
-  cli.Line(StrCat(name, result.created ? " (new, not sharded)" : "", ": ",
-                  result.compared ? FormatMillis(1000 * seconds) : "skipped"));
-  if (result.compared) {
+  if (!result.compared) {
+    cli.Line(StrCat(name, ": ", result.created ? "new view" : result.not_copied.empty() ? "view" : "skipped"));
+  } else {
+    cli.Line(StrCat(name, result.created ? " (new, not sharded)" : "", ": ", FormatMillis(1000 * seconds)));
     if (!compare_only) cli.Line("  copied      " + Plural(result.written, "document"));
     if (result.indexes > 0) cli.Line(StrCat("  indexes     ", result.indexes, " ready"));
     cli.Line(StrCat("  compared    ", Plural(result.source_documents, "document"), ": ",
