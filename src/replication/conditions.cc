@@ -35,7 +35,8 @@ std::optional<v1::ReplicaCondition> Conditions::Of(ReplicaId peer) const {
 void Conditions::AddUnheard(MonotonicTime now, v1::ReplicaCondition* own) const {
   for (const auto& [id, peer] : peers_) {
     if (!peer.told_at || now - *peer.told_at > kStillCalling) continue;
-    const MonotonicTime unheard = now - peer.unheard_since.value_or(now);
+    // An answer shows the link as it was then. The peer may have died since.
+    const MonotonicTime unheard = now - peer.unheard_since.value_or(*peer.told_at);
     (*own->mutable_unheard_ms())[id.value()] = std::chrono::duration_cast<std::chrono::milliseconds>(unheard).count();
   }
 }
