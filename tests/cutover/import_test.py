@@ -104,6 +104,11 @@ class Import(CutoverCase):
         self.sql(f"ALTER USER {self.user} REQUIRE SSL")
         self.output("import", "--from", with_tls)
         self.assertIn("error 2026", self.output("import", "--from", with_tls.replace("right", "wrong"), code=1))
+        # The address counts before the option file.
+        del self.environment["TERRANE_SOURCE_PASSWORD"]
+        for in_address, in_file, code in (("right", "wrong", 0), ("wrong", "right", 1)):
+            (self.folder / "my.cnf").write_text(f'[client]\npassword="{SECRET}"\nssl-ca={self.folder}/{in_file}/ca.pem\n')
+            self.output("import", "--from", f"{with_tls.replace('right', in_address)}&option_file={self.folder}/my.cnf", code=code)
 
     def test_plan_says_how_to_mend_each_problem(self) -> None:
         self.sql("CREATE TABLE t (id INT PRIMARY KEY, name TEXT, size ENUM('s')) ENGINE = MyISAM", "SET GLOBAL binlog_format = 'MIXED'")

@@ -1,9 +1,14 @@
 #include "cutover/mysql/connection.h"
 
+#include <sys/mman.h>
+#include <unistd.h>
+
 #include <algorithm>
 #include <fstream>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
 #include "common/clock.h"
 #include "common/random.h"
 #include "common/status.h"
@@ -44,6 +49,15 @@ absl::StatusCode CodeOfMysqlError(unsigned number) {
                        3070, 3071, 3072, 3140, 3616, 3617, 3643, 3819, 3854, 3988, 4025, 4048, 4049, 4050}))
     return absl::StatusCode::kInvalidArgument;
   return absl::StatusCode::kFailedPrecondition;
+}
+
+// libmariadb lets an option file override its arguments. So this file includes the address's, and then names the
+// address's authority.
+absl::Status WriteOverridingOptions(const std::string& path, const relational::Address& address) {
+  std::ofstream file(path);
+  file << "!include " << address.option_file << "\n[client]\nssl-ca=\""
+       << absl::StrReplaceAll(address.tls_ca, {{"\\", "\\\\"}}) << "\"\n";
+  return file.flush() ? absl::OkStatus() : Unavailable("cannot write an option file in memory, at ", path);
 }
 
 void AskForTls(MYSQL* handle, TlsMode mode, const std::string& ca) {
@@ -101,7 +115,17 @@ absl::StatusOr<std::unique_ptr<Connection>> Connection::Open(const relational::A
   library.mysql_options(handle, MYSQL_OPT_LOCAL_INFILE, &no);
   library.mysql_options(handle, MYSQL_SET_CHARSET_NAME, "utf8mb4");
   if (!library.plugins.empty()) library.mysql_options(handle, MYSQL_PLUGIN_DIR, library.plugins.c_str());
-  if (!address.option_file.empty()) library.mysql_options(handle, MYSQL_READ_DEFAULT_FILE, address.option_file.c_str());
+  std::string option_file = address.option_file;
+  const bool overrides = !option_file.empty() && !address.tls_ca.empty();
+  const int in_memory = overrides ? ::memfd_create("options", MFD_CLOEXEC) : -1;
+  const absl::Cleanup close_file = [in_memory] {
+    if (in_memory >= 0) ::close(in_memory);
+  };
+  if (overrides) {
+    option_file = StrCat("/proc/self/fd/", in_memory);
+    TERRANE_RETURN_IF_ERROR(WriteOverridingOptions(option_file, address));
+  }
+  if (!option_file.empty()) library.mysql_options(handle, MYSQL_READ_DEFAULT_FILE, option_file.c_str());
   AskForTls(handle, tls, address.tls_ca);
   const bool by_socket = !address.socket.empty();
   if (library.mysql_real_connect(handle, by_socket ? "localhost" : address.host.c_str(), address.user.c_str(),
