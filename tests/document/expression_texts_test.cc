@@ -148,6 +148,7 @@ TEST(ExpressionTextsTest, DatesAreWrittenAndRead) {
        R"({"$date": "2018-06-15T00:00:00Z"})"},
       {"{}", R"({"$dateFromString": {"dateString": "15 June 2018 10:00 +0200", "format": "%d %B %Y %H:%M %z"}})",
        R"({"$date": "2018-06-15T08:00:00Z"})"},
+      {"{}", R"({"$dayOfYear": {"$toDate": "2021-W18-4 Thu"}})", "126"},
       {"{}", R"({"$dateFromString": {"dateString": "2018-W24-5", "format": "%G-W%V-%u"}})",
        R"({"$date": "2018-06-15T00:00:00Z"})"},
       {"{}", R"({"$dateFromString": {"dateString": "2018-02-30", "format": "%Y-%m-%d"}})",

@@ -299,7 +299,8 @@ std::optional<ReadParts> ReadUsualDate(std::string_view text) {
   }
   if ((told & kTellsDate) != kTellsDate) return std::nullopt;
   const absl::CivilDay day(date.parts.year, date.parts.month, date.parts.day);
-  if (date.weekday != 0 && date.weekday != IsoWeekday(day)) return std::nullopt;
+  const int64_t weekday = date.parts.iso_week ? date.parts.iso_weekday.value_or(1) : IsoWeekday(day);
+  if (date.weekday != 0 && date.weekday != weekday) return std::nullopt;
   return date.parts;
 }
 
