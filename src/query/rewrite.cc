@@ -90,6 +90,17 @@ bool IsZero(ValueView value) {
   return value.IsNumber() && Equal(value, Value::Int32(0));
 }
 
+// Whether the value of a field of $project is 0, or like {b: 0, c: {d: 0}}.
+bool OnlyLeavesOut(ValueView value) {
+  if (value.type() != Type::kDocument) return IsZero(value);
+  bool any = false;
+  for (const Field& field : Fields(value.AsDocument())) {
+    if (field.name.starts_with('$') || !OnlyLeavesOut(field.value)) return false;
+    any = true;
+  }
+  return any;
+}
+
 bool IsFilter(const Step& step) {
   return step.As<document::Filter>() != nullptr;
 }
@@ -141,13 +152,23 @@ class Untouched {
   // {a: 0} leaves out, and all else stays. Otherwise only what is there with 1 certainly stays, and `_id`.
   void ReadProjection(std::string_view operand) {
     const auto is_flag = [](ValueView value) { return value.type() == Type::kBool || value.IsNumber(); };
+    const auto keeps_id = [&](const Field& field) {
+      return field.name == "_id" && is_flag(field.value) && !IsZero(field.value);
+    };
+    // {_id: 1} alone keeps nothing else.
+    bool leaves_out = false;
     by_default_ = true;
-    for (const Field& field : Fields(operand)) by_default_ = by_default_ && is_flag(field.value) && IsZero(field.value);
+    for (const Field& field : Fields(operand)) {
+      if (keeps_id(field)) continue;
+      leaves_out = true;
+      by_default_ = by_default_ && OnlyLeavesOut(field.value);
+    }
+    by_default_ = by_default_ && leaves_out;
     bool names_id = false;
     for (const Field& field : Fields(operand)) {
       names_id = names_id || FirstComponent(field.name) == "_id";
       const bool stays = is_flag(field.value) && !IsZero(field.value) && field.name.find('.') == field.name.npos;
-      if (by_default_ || stays) Except(field.name);
+      if (by_default_ != stays) Except(field.name);
     }
     if (!by_default_ && !names_id) Except("_id");
   }

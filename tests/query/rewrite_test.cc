@@ -40,6 +40,12 @@ TEST(RewriteTest, ConditionsMoveForwardWhereNothingChangesTheirFields) {
             R"($match {"a": 1, "e": 1, "_id": 1} $project {"a": 1, "b.c": 1, "d": "$e"} $match {"b.c": 1, "x": null})"},
            {R"([{"$project": {"a": 0, "_id": 0}}, {"$match": {"a": null, "b": 1, "_id": null}}])",
             R"($match {"b": 1} $project {"a": 0, "_id": 0} $match {"a": null, "_id": null})"},
+           {R"([{"$project": {"a": {"z": 0}, "_id": 1}}, {"$match": {"a": null, "b": 1, "_id": 1}}])",
+            R"($match {"b": 1, "_id": 1} $project {"a": {"z": 0}, "_id": 1} $match {"a": null})"},
+           {R"([{"$project": {"_id": 1}}, {"$match": {"b": null, "_id": 1}}])",
+            R"($match {"_id": 1} $project {"_id": 1} $match {"b": null})"},
+           {R"([{"$project": {"a": {"$literal": 0}}}, {"$match": {"b": null}}])",
+            R"($project {"a": {"$literal": 0}} $match {"b": null})"},
            {R"([{"$unwind": "$a.b"}, {"$match": {"a.c": 1, "d": 1}}])",
             R"($match {"d": 1} $unwind "$a.b" $match {"a.c": 1})"},
            // An expression can fail, so no more documents than before may reach it.
