@@ -16,6 +16,12 @@ bool IsAnyNumber(const CsvCell& cell) {
   return IsFilled(cell) && (ReadCell(cell, number, false).ok() || ReadCell(cell, number, true).ok());
 }
 
+// Like "zip:string". An export of one column begins with such a line.
+bool IsTypedName(std::string_view line) {
+  const size_t colon = line.rfind(':');
+  return colon != std::string_view::npos && ColumnType::Parse(line.substr(colon + 1)).has_value();
+}
+
 }  // namespace
 
 std::string_view TakeLine(std::string_view* text) {
@@ -41,7 +47,7 @@ Preamble FindPreamble(std::string_view text, std::optional<char> separator) {
       const auto cells = SplitCells(lines[before], separator.value_or(GuessSeparator(lines[before])));
       const auto filled = cells.ok() ? std::ranges::count_if(*cells, IsFilled) : names;
       const bool is_comment = lines[before].starts_with('#') && filled != names;
-      if (filled > 1 && !is_comment) return {};
+      if ((filled > 1 || IsTypedName(lines[before])) && !is_comment) return {};
       has_text = has_text || filled > 0;
       has_title = has_title || (filled > 0 && !is_comment);
     }

@@ -265,6 +265,7 @@ TEST(ReadCsvTest, FindsTheHeaderBelowTitlesAndComments) {
   for (const std::string before : {"# export\r\n# of May\r\n", "Cities\r\n\r\n", "Cities;\r\n;\r\n", "\r\n"})
     EXPECT_EQ(Read(before + table), Read(table)) << before;
   EXPECT_THAT(DoubtsAbout("#,name\nx,Ann\ny,Bo\n"), ElementsAre());
+  EXPECT_THAT(Read("_id:string\na;b\nc;1\n"), ElementsAre(R"({"_id": "a;b"})", R"({"_id": "c;1"})"));
   const std::string unsure = "name\nSmith,John\nDoe,Jane\n";
   EXPECT_THAT(DoubtsAbout(unsure), ElementsAre(HasSubstr("To take that: --skip-lines 1")));
   EXPECT_THAT(Read(unsure, {.skipped_lines = 1}), ElementsAre(R"({"Smith": "Doe", "John": "Jane"})"));
