@@ -18,6 +18,10 @@ def refuse_wrong_keys_and_changed_bytes(site: Site) -> None:
     (site.work / "saved-by-notepad").write_bytes(b"\xef\xbb\xbfcorrect horse battery staple\r\n")
     (site.work / "short").write_text("1234\n")
     site.refused("needs at least 16", "backup", "create", "backup", "--key-file", "short", "--dir", "cluster")
+    (site.work / "longest").write_text("k" * 4096 + "\n")
+    source.run("backup", "create", "other", "--key-file", "longest")
+    (site.work / "long").write_text("k" * 4097)
+    site.refused("at most 4096", "backup", "create", "backup", "--key-file", "long", "--dir", "cluster")
     site.refused("--key-command has failed", "backup", "create", "backup", "--key-command", "cat key; false", "--dir", "cluster")
     assert source.ask("backup", "create", "backup", *KEY)["relayed_bytes"] == 0
     orders.update_many({"_id": {"$lt": 100}}, {"$set": {"secret": "card 4712"}})

@@ -56,7 +56,8 @@ absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
   constexpr size_t kShortestSecret = 16, kLongestSecret = 4096;
   if (options.key_file && options.key_command) return InvalidArgument("give --key-file or --key-command, not both");
   const std::string option = options.key_file ? "--key-file" : "--key-command";
-  std::string secret(kLongestSecret + 1, '\0');
+  constexpr size_t kLongestText = 2 * kLongestSecret;  // with white space
+  std::string secret(kLongestText + 1, '\0');
   if (options.key_file) {
     std::ifstream file(*options.key_file, std::ios::binary);
     file.read(secret.data(), std::ssize(secret));
@@ -68,10 +69,12 @@ absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
     if (!output.ok()) return FailedPrecondition(MessageOf(output.status()));
     secret = *std::move(output);
   }
-  if (secret.size() > kLongestSecret) return InvalidArgument(option, ": a key has at most ", kLongestSecret, " bytes");
+  const bool is_endless = secret.size() > kLongestText;
   // Editors and shells add these.
   if (secret.starts_with("\xef\xbb\xbf")) secret.erase(0, 3);
   absl::StripTrailingAsciiWhitespace(&secret);
+  if (is_endless || secret.size() > kLongestSecret)
+    return InvalidArgument(option, ": a key has at most ", kLongestSecret, " bytes");
   if (secret.size() >= kShortestSecret) return secret;
   return InvalidArgument(option, ": the key has ", secret.size(), " bytes, and needs at least ", kShortestSecret,
                          ". To make one: openssl rand -base64 32");
