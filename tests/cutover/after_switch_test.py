@@ -6,7 +6,7 @@ usage: after_switch_test.py TERRANE [CLASS[.TEST]...]
 import unittest
 from datetime import datetime
 
-import pymysql  # type: ignore[import]
+import pymysql
 from cutover_case import CutoverCase
 from cutover_servers import wait_for
 

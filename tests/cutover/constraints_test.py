@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 import pymongo
-import pymysql  # type: ignore[import]
+import pymysql
 from cutover_case import CutoverCase
 from cutover_servers import MYSQLD, Relay, wait_for
 

@@ -9,7 +9,7 @@ import unittest
 from pathlib import Path
 from typing import Any
 
-import pymysql  # type: ignore[import]
+import pymysql
 from cutover_servers import MYSQLD, Mysql, Relay, Terrane, wait_for
 
 PROGRAM = sys.argv.pop(1)

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 import pymongo
-import pymysql  # type: ignore[import]
+import pymysql
 
 LONG = os.environ.get("TERRANE_LONG") == "1"
 LIFETIME = "3000" if LONG else "400"

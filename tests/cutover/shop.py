@@ -5,7 +5,7 @@ import threading
 from collections.abc import Iterator
 from typing import Any
 
-import pymysql  # type: ignore[import]
+import pymysql
 from cutover_case import CutoverCase
 
 BOTH = "ON DELETE CASCADE ON UPDATE CASCADE"

@@ -15,7 +15,7 @@ from typing import Any
 
 import column_types
 import pymongo
-import pymysql  # type: ignore[import]
+import pymysql
 from bson import Binary, Int64, ObjectId
 from cutover_case import CutoverCase
 from cutover_servers import LONG, MYSQLD, Relay, wait_for

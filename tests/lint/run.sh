@@ -61,7 +61,9 @@ if ((${#python[@]})); then
     for file in "${python[@]}"; do
       if [[ $file == "$folder/${file##*/}" || ./$file == "$folder/${file##*/}" ]]; then scripts+=("$file"); fi
     done
-    mypy --strict --ignore-missing-imports --no-error-summary --cache-dir "$BUILD/mypy" "${scripts[@]}" || failed=1
+    # Some missing stubs are reported all the same, and only for the files that mypy's cache lacks.
+    mypy --strict --ignore-missing-imports --disable-error-code import --no-error-summary --cache-dir "$BUILD/mypy" \
+      "${scripts[@]}" || failed=1
   done < <(dirname "${python[@]}" | sort -u)
 fi
 if ((${#shell[@]})); then shellcheck "${shell[@]}" || failed=1; fi

@@ -7,7 +7,7 @@ import subprocess
 from typing import Any
 
 import grpc
-from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory  # type: ignore[import]
+from google.protobuf import descriptor_pb2, descriptor_pool, json_format, message_factory
 
 from site_of_test import PASSWORD, SOURCE, Site
 

@@ -3,7 +3,7 @@ import re
 import shutil
 from typing import Any
 
-import yaml  # type: ignore[import]
+import yaml
 
 from containers import entry_point
 from machines import probe
