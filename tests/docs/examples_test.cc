@@ -84,7 +84,7 @@ TEST(FiltersPage, EveryExampleMatchesTheDocument) {
   size_t count = 0;
   for (const std::vector<std::string>& row : Rows(Section(page, "| operator", "## Refused"))) {
     for (const std::string& example : Examples(row.back())) {
-      const auto filter = Filter::Parse(DocumentFromJson(example, JsonMode::kQuery).value());
+      const auto filter = Filter::Parse(DocumentFromJson(example, JsonMode::kQuery).value(), /*now_ms=*/0);
       ASSERT_TRUE(filter.ok()) << example << ": " << filter.status();
       EXPECT_TRUE(filter->Matches(document)) << example;
       ++count;
