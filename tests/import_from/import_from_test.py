@@ -86,6 +86,13 @@ class Copying(TwoDatabases):
         self.assertNotIn("blog", output)
         self.assertNotIn("shop.old", self.run_import("shop.orders"))
 
+    def test_says_what_has_happened_to_a_view(self) -> None:
+        self.original.insert_one({})
+        self.source.mongo.shop.command("create", "open", viewOn="orders", pipeline=[])
+        self.assertIn("shop.open: skipped\n", self.run_import("--compare-only", code=1))
+        self.assertIn("shop.open: new view\n", self.run_import())
+        self.assertIn("shop.open: view\n", self.run_import())
+
     def test_names_differences_and_repairs_them_only_with_upsert(self) -> None:
         self.original.insert_many([{"_id": i, "n": 1} for i in range(100)])
         self.assertIn("does not exist here", self.run_import("--compare-only", code=1))

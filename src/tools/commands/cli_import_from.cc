@@ -35,9 +35,12 @@ void PrintNamed(const Cli& cli, std::string_view label, const NamedDocuments& li
   if (others > 0) cli.Line(StrCat(label, Count(others), " more; --show ", list.count, " names all"));
 }
 
-void PrintCopy(const Cli& cli, const std::string& name, const CopyResult& result, bool compare_only, double seconds) {
-  if (!result.compared) {
-    cli.Line(StrCat(name, ": ", result.created ? "new view" : result.not_copied.empty() ? "view" : "skipped"));
+void PrintCopy(const Cli& cli, const std::string& name, const CopyResult& result, bool is_view, bool compare_only,
+               double seconds) {
+  if (is_view && (result.created || result.not_copied.empty())) {
+    cli.Line(StrCat(name, result.created ? ": new view" : ": view"));
+  } else if (!result.compared) {
+    cli.Line(StrCat(name, ": skipped"));
   } else {
     cli.Line(StrCat(name, result.created ? " (new, not sharded)" : "", ": ", FormatMillis(1000 * seconds)));
     if (!compare_only) cli.Line("  copied      " + Plural(result.written, "document"));
@@ -89,7 +92,8 @@ absl::Status NoteOwnCollections(Cli& cli, client::Client& target, const std::vec
     const std::string& name = info.collection().name();
     if (known.contains(name) || !known.contains(database(name))) continue;
     const CopyResult result{.notes = {"the collection is only here"}};
-    cli.json ? cli.Line(CopyJson(name, result, 0)) : PrintCopy(cli, name, result, /*compare_only=*/true, 0);
+    cli.json ? cli.Line(CopyJson(name, result, 0))
+             : PrintCopy(cli, name, result, /*is_view=*/false, /*compare_only=*/true, 0);
   }
   return absl::OkStatus();
 }
@@ -125,7 +129,7 @@ absl::StatusOr<int> ImportFromServer(Cli& cli, const std::string& uri, const std
     if (cli.json) {
       cli.Line(CopyJson(name, *result, time.count()));
     } else {
-      PrintCopy(cli, name, *result, options.compare_only, time.count());
+      PrintCopy(cli, name, *result, collection.type == "view", options.compare_only, time.count());
     }
     cli.out.flush();
     totals.Add(*result);
