@@ -63,8 +63,9 @@ void Login::Renew(grpc::Channel* proxy, MonotonicTime deadline) {
 }
 
 std::shared_ptr<const std::string> Login::token() const {
+  static const auto* const invalid = new std::shared_ptr<const std::string>(std::make_shared<std::string>("none"));
   std::lock_guard lock(mutex_);
-  return token_;
+  return token_ != nullptr ? token_ : *invalid;
 }
 
 absl::Status Login::Explain(const absl::Status& refusal) {

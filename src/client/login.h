@@ -18,9 +18,9 @@ class Login {
  public:
   Login(std::string user, std::string password) : user_(std::move(user)), password_(std::move(password)) {}
 
-  // Logs in at this proxy if that is due. After a failure the call is made without a token, and Explain says why. Blocks.
+  // Logs in at this proxy if that is due. After a failure the proxy refuses the call, and Explain says why. Blocks.
   void Renew(grpc::Channel* proxy, MonotonicTime deadline);
-  // Null: there is none.
+  // Without a login it is an invalid one. A call without any would get the rights of the client's certificate.
   std::shared_ptr<const std::string> token() const;
   // Takes a proxy's kUnauthenticated. Returns the error of the last login if that has failed. Otherwise makes a login due,
   // and returns kUnavailable, because the call can then be repeated.

@@ -48,6 +48,7 @@ def names_the_cause_when_tls_fails(site: Site) -> None:
     site.refused("it does not accept the certificate", *status, *site.tls("stranger"))
     site.refused("it uses TLS, but this process does not", *status)
     site.refused("wrong user name or password", *status, *site.tls(), "--user", "admin", "--password-file", "certs/ca.pem")
+    site.refused("wrong user name or password", *status, *site.tls("client-admin"), "--user", "admin", "--password-file", "certs/ca.pem")
     site.refused("needs a login", *status, *site.tls())
 
     # The client's clock is wrong.
