@@ -34,7 +34,7 @@ absl::StatusOr<Response> RunSteps(
   const auto cancelled = [&options] { return options.cancelled && options.cancelled(); };
   request.set_resume_token(options.resume_token);
   request.set_first_use(options.first_use);
-  while (true) {
+  for (bool is_first = true;; is_first = false) {
     CallOptions call{.deadline = options.idle_deadline};
     if (options.cancelled) {
       call.cancelled = [&cancelled, since = std::optional<MonotonicTime>()]() mutable {
@@ -45,6 +45,9 @@ absl::StatusOr<Response> RunSteps(
       };
     }
     absl::StatusOr<Response> answer = send(request, call);
+    // OVERLOADED would say that the whole statement can be sent again.
+    if (!is_first && rpc::ReasonOf(answer.status()) == v1::ErrorDetail::OVERLOADED)
+      return rpc::WithReason(answer.status(), v1::ErrorDetail::OUTCOME_UNKNOWN);
     if (!answer.ok()) return answer;
     if (options.progress) options.progress(ProgressOf(*answer));
     if (answer->resume_token().empty()) return answer;

@@ -322,6 +322,14 @@ TEST_F(ClientTest, ResumesAFailedUpdateOfManyWithItsLastToken) {
   EXPECT_EQ(one_.steps, (std::vector<int>{0, 2, 2, 4, 6, 8}));
 }
 
+TEST_F(ClientTest, DoesNotCallAnUpdateOfManyRefusedAfterItsFirstStep) {
+  const absl::Status overloaded = rpc::WithReason(Unavailable("too many requests"), v1::ErrorDetail::OVERLOADED);
+  one_.answers = two_.answers = std::deque<absl::Status>(1000, overloaded);
+  one_.answers.push_front(absl::OkStatus());
+  const absl::Status status = client_->UpdateMany("shop.orders", "", filter_, {.idle_deadline = 500ms}).status();
+  EXPECT_EQ(rpc::ReasonOf(status), v1::ErrorDetail::OUTCOME_UNKNOWN) << status;
+}
+
 TEST_F(ClientTest, CancelsAnUpdateOfManyBetweenTwoSteps) {
   std::atomic<bool> cancelled = false;
   ManyProgress last;
