@@ -228,6 +228,8 @@ def are_audited(site: Site) -> None:
     node.run("count", "shop.orders", "--user", "boss")
     node.run("aggregate", "shop.orders", '[{"$unionWith": "masked"}]', "--user", "boss")
     expect("Aggregate shop.cards")
+    expect_code(334, lambda: log_in(node, "boss", authMechanism=SHA_1).admin.command("ping"))
+    wait_until(lambda: "SCRAM-SHA-1 is not allowed" in log.read(), "the audit log has the refused login")
 
 
 def keep_their_rights_in_an_upgrade(site: Site) -> None:

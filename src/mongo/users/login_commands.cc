@@ -9,6 +9,13 @@
 namespace terrane::mongo {
 namespace {
 
+// Also writes the audit log.
+template <typename... Args>
+absl::Status RefuseLogin(Command& command, Code code, const Args&... why) {
+  const absl::Status refusal = absl::UnauthenticatedError(StrCat(why...));
+  return WithCode(command.shared.proxy.guard->Refuse({"", command.peer.address}, "Login", refusal), code);
+}
+
 absl::Status CheckMechanism(Command& command, std::string_view expected) {
   if (!command.shared.proxy.guard->users().TakesLogins()) {
     return Error(Code::kMechanismUnavailable,
@@ -17,11 +24,12 @@ absl::Status CheckMechanism(Command& command, std::string_view expected) {
   const std::string_view mechanism = command.arguments.Text("mechanism");
   if (mechanism == expected) return absl::OkStatus();
   if (mechanism == access::kScramSha1.name && command.name == "saslStart") {
-    return Error(Code::kMechanismUnavailable, "SCRAM-SHA-1 is not allowed; use authMechanism=SCRAM-SHA-256, or set ",
-                 access::kSha1Setting, " to on");
+    return RefuseLogin(command, Code::kMechanismUnavailable,
+                       "SCRAM-SHA-1 is not allowed; use authMechanism=SCRAM-SHA-256, or set ", access::kSha1Setting,
+                       " to on");
   }
-  return Error(Code::kMechanismUnavailable, "the mechanism '", mechanism,
-               "' is not supported; use authMechanism=SCRAM-SHA-256 or MONGODB-X509");
+  return RefuseLogin(command, Code::kMechanismUnavailable, "the mechanism '", mechanism,
+                     "' is not supported; use authMechanism=SCRAM-SHA-256 or MONGODB-X509");
 }
 
 std::string_view PayloadOf(Command& command) {
@@ -92,7 +100,7 @@ absl::Status Authenticate(Command& command) {
       !named.empty() && named != user &&
       (!origin.certificate || rpc::NormalSubject(named) != origin.certificate->subject) &&
       named.find(StrCat("CN=", user)) == named.npos)
-    return Error(Code::kAuthenticationFailed, "the certificate is that of ", user, ", not of ", named);
+    return RefuseLogin(command, Code::kAuthenticationFailed, "the certificate is that of ", user, ", not of ", named);
   guard.NoteLogin({(*account)->user.name(), origin.address}, "MONGODB-X509");
   command.reply.Append("dbname", "$external").Append("user", user);
   return absl::OkStatus();
