@@ -15,14 +15,19 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
   const Ledger ledger(snapshot, policy);
   const int64_t percent = wish.keep > 0 ? policy.disk_limit_percent : policy.disk_warn_percent;
   const auto room_of = [&](ShardIndex shard) {
+    if (!ledger.Takes(shard)) return 0.0;
     const auto disk = static_cast<double>(snapshot.shards[shard].disk_bytes);
     constexpr double kUnknownDisk = 1e15;
     return disk == 0 ? kUnknownDisk
                      : std::max(0.0, disk * (static_cast<double>(percent) - ledger.PercentOfDisk(shard)) / 100);
   };
-  std::vector<ShardIndex> order = ledger.Pool(Ledger::kNoZone);
+  std::vector<ShardIndex> order;
+  for (ShardIndex shard = 0; shard < snapshot.shards.size(); ++shard) {
+    if (snapshot.shards[shard].answers && !snapshot.shards[shard].draining) order.push_back(shard);
+  }
   auto staying = static_cast<int64_t>(order.size());
-  const double load = ledger.plan().load.mean * static_cast<double>(staying);
+  double load = 0;
+  for (ShardIndex shard = 0; shard < snapshot.shards.size(); ++shard) load += ledger.sums(shard).load;
   double room = 0;
   int64_t leaving = 0;
   for (const ShardIndex shard : order) room += room_of(shard);
@@ -44,7 +49,7 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
     const std::string& name = snapshot.shards[shard].name;
     if (std::ranges::any_of(ledger.UnitsOn(shard), &Unit::pinned)) return name + " has pinned chunks";
     for (int zone = 0; zone < ledger.zones(); ++zone) {
-      if (ledger.InZone(shard, zone) && left_in_zone[static_cast<size_t>(zone)] == 1)
+      if (ledger.Takes(shard) && ledger.InZone(shard, zone) && left_in_zone[static_cast<size_t>(zone)] == 1)
         return name + " is the last shard of a zone";
     }
     if (load > wish.most_load * static_cast<double>(staying - 1)) {
@@ -73,7 +78,7 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
     room -= room_of(shard);
     leaving += ledger.sums(shard).bytes;
     for (int zone = 0; zone < ledger.zones(); ++zone)
-      left_in_zone[static_cast<size_t>(zone)] -= ledger.InZone(shard, zone) ? 1 : 0;
+      left_in_zone[static_cast<size_t>(zone)] -= ledger.Takes(shard) && ledger.InZone(shard, zone) ? 1 : 0;
   }
   if (chosen.empty()) return FailedPrecondition("no shard can go: ", why);
   if (wish.keep > 0 && staying > wish.keep) return FailedPrecondition(staying, " shards must stay: ", why);

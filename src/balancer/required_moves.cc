@@ -213,7 +213,8 @@ void RelieveDisks(Ledger& ledger) {
       has_parts.insert(chunk.shard);
   }
   Placer placer(&ledger);
-  for (const ShardIndex shard : pool) {
+  for (ShardIndex shard = 0; shard < ledger.snapshot().shards.size(); ++shard) {
+    if (const Shard& source = ledger.snapshot().shards[shard]; !source.answers || source.draining) continue;
     const auto is_full = [&] {
       return !ledger.HasRoom(shard, -ledger.snapshot().shards[shard].freeing_bytes, ledger.full_percent());
     };

@@ -147,6 +147,15 @@ TEST(PlannerTest, WaitsForTheSpaceOfChunksThatHaveLeft) {
   EXPECT_THAT(StepsOf(cluster), IsEmpty());
 }
 
+TEST(PlannerTest, RelievesTheDiskOfAnIncompleteShard) {
+  SmallCluster cluster(2);
+  cluster.Add(1, 500);
+  cluster.Add(2, 500);
+  cluster.snapshot.shards[0].used_bytes = 8800 * kMegabyte;
+  cluster.snapshot.shards[0].incomplete = true;
+  EXPECT_THAT(StepsOf(cluster), ElementsAre("0 to s2"));
+}
+
 TEST(PlannerTest, BringsADatabaseToItsPinnedCollection) {
   SmallCluster cluster(2);
   cluster.AddUnsharded("a.large", 1, 500);
@@ -295,6 +304,16 @@ TEST(ConsolidationTest, KeepsShardsWithMoreReplicasAndThoseThatRunTheMetadataSer
   cluster.snapshot.chunks[2].pinned = true;
   EXPECT_THAT(MessageOf(ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish).status()),
               HasSubstr("s3 has pinned chunks, and s1 has more replicas than s3"));
+}
+
+TEST(ConsolidationTest, DrainsIncompleteShardsFirstAndNeedsRoomOnTheOthers) {
+  SmallCluster cluster(4);
+  for (uint32_t shard = 1; shard <= 4; ++shard) cluster.Add(shard, 10);
+  cluster.snapshot.shards[0].incomplete = cluster.snapshot.shards[1].incomplete = true;
+  const ConsolidationWish wish{.keep = 2, .worth = {{}, {}, {.replicas = 3}, {.replicas = 3}}};
+  EXPECT_THAT(*ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish), ElementsAre(0, 1));
+  cluster.snapshot.shards[2].used_bytes = cluster.snapshot.shards[3].used_bytes = 9000 * kMegabyte;
+  EXPECT_THAT(MessageOf(ChooseShardsToDrain(cluster.snapshot, cluster.policy, wish).status()), HasSubstr("no room"));
 }
 
 TEST(ConsolidationTest, KeepsBusyShardsAndTheLastOneOfAZone) {
