@@ -87,6 +87,9 @@ TEST(ProjectionTest, ElemMatchKeepsTheFirstElementThatMatches) {
       {R"({"a": [1, 5, 9], "b": 3})", R"({"a": {"$elemMatch": {"$gt": 4}}, "b": 1})", R"({"b": 3, "a": [5]})"},
       {R"({"_id": 1, "a": [1]})", R"({"a": {"$elemMatch": {"$gt": 4}}})", R"({"_id": 1})"},
       {R"({"_id": 1, "a": 5})", R"({"a": {"$elemMatch": {"$gt": 4}}})", R"({"_id": 1})"},
+      {R"({"_id": 1, "a": [5], "b": 3})", R"({"a": {"$elemMatch": {"$gt": 4}}, "_id": 0})", R"({"a": [5]})"},
+      {R"({"a": [1, 5, 9], "b": 3, "c": 4})", R"({"a": {"$elemMatch": {"$gt": 4}}, "c": 0})", R"({"a": [5], "b": 3})"},
+      {R"({"a": [1], "b": 3, "c": 4})", R"({"c": 0, "a": {"$elemMatch": {"$gt": 4}}})", R"({"b": 3})"},
   });
 }
 
@@ -150,7 +153,7 @@ TEST(ProjectionTest, RefusesByName) {
       {"{}", R"({"a": {"$slice": 1, "$elemMatch": {"b": 1}}})", "projection of field 'a': $slice must stand alone"},
       {"{}", R"({"a.b": {"$elemMatch": {"c": 1}}})",
        "projection of field 'a.b': $elemMatch needs a field at the top level"},
-      {"{}", R"({"a": 0, "b": {"$elemMatch": {"c": 1}}})",
+      {"{}", R"({"a": 0, "c": {"$elemMatch": {"c": 1}}, "b": 1})",
        "projection of field 'b': fields to keep and to leave out cannot be mixed"},
       {"{}", R"({"a": {}})", "projection of field 'a' needs 1 or 0, not a value of type object"},
       {"{}", R"({"a.$.b": 1})", "projection: '$' in 'a.$.b' is not supported"},

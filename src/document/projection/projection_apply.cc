@@ -92,8 +92,10 @@ class Selection {
           return absl::OkStatus();
         }
         break;
-      case NodeKind::kWhole:
       case NodeKind::kFirstElement:
+        if (!keep_) out->append(field.element);  // Addition replaces it, so it keeps its place
+        return absl::OkStatus();
+      case NodeKind::kWhole:
       case NodeKind::kExpression:
         return absl::OkStatus();  // left out, or added later
       case NodeKind::kInner:

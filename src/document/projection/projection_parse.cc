@@ -180,7 +180,7 @@ class ProjectionParser {
 
   absl::Status ParseElemMatch(std::string_view path, ValueView value) {
     if (path.find('.') != path.npos) return Wrong(path, ": $elemMatch needs a field at the top level");
-    TERRANE_RETURN_IF_ERROR(Decide(path, true));
+    computes_ = true;
     auto condition = ParseFieldOperators(path, value.AsDocument());
     if (!condition.ok()) return Wrong(path, ": ", MessageOf(condition.status()));
     if ((*condition)->children.size() != 1) return Wrong(path, ": $elemMatch must stand alone");
@@ -209,7 +209,7 @@ class ProjectionParser {
   ProjectionTree tree_;
   std::optional<bool> keep_;
   std::optional<bool> keep_id_;
-  bool computes_ = false;
+  bool computes_ = false;  // then it keeps fields, unless a 0 says otherwise
 };
 
 // Calls `visit` for every expression below the node.
