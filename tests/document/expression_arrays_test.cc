@@ -54,6 +54,8 @@ TEST(ExpressionArraysTest, ArraysAreCutJoinedAndSorted) {
       {R"({"a": [{"n": 1, "x": {"y": 1}}, {"n": 2}, {"n": 1, "x": {"y": 3}}]})",
        R"({"$sortArray": {"input": "$a", "sortBy": {"n": -1, "x.y": -1}}})",
        R"([{"n": 2}, {"n": 1, "x": {"y": 3}}, {"n": 1, "x": {"y": 1}}])"},
+      {R"({"a": [{"p": [{"x": 5}]}, {"p": [{"x": 1}]}]})", R"({"$sortArray": {"input": "$a", "sortBy": {"p.0.x": 1}}})",
+       R"([{"p": [{"x": 1}]}, {"p": [{"x": 5}]}])"},
       {R"({"a": [1]})", R"({"$sortArray": {"input": "$a", "sortBy": 2}})",
        "expression operator $sortArray needs 1 or -1 as a direction in sortBy"},
       {R"({"a": [3, null, 1, 2]})", R"({"$maxN": {"n": 2, "input": "$a"}})", "[3, 2]"},

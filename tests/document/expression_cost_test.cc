@@ -83,6 +83,7 @@ TEST(ExpressionCostTest, ReduceDoesNotWalkWhatItHasGathered) {
           R"([], "in": {"$cond": [{"$mod": ["$$this", 2]}, "$$value", {"$setUnion": ["$$value", ["$$this"]]}]})",
           R"({}, "in": {"$let": {"vars": {"k": {"$toString": "$$this"}},
               "in": {"$mergeObjects": ["$$value", {"$arrayToObject": [[["$$k", 1]]]}]}}})",
+          R"({}, "in": {"$mergeObjects": ["$$value", {"$arrayToObject": [[[{"$toString": "$$this"}, 1]]]}, "$absent"]})",
           R"([0], "in": {"$concatArrays": ["$$value", [{"$add": [{"$last": "$$value"}, "$$this"]}]]})",
           R"([], "in": {"$cond": [{"$in": ["$$this", "$$value"]}, "$$value", {"$concatArrays": ["$$value", ["$$this"]]}]})",
           R"({"l": []}, "in": {"l": {"$concatArrays": ["$$value.l", ["$$this"]]}, "n": {"$size": "$$value.l"}})",

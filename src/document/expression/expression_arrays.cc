@@ -123,11 +123,17 @@ absl::StatusOr<std::vector<SortField>> ReadSortFields(const Call& call) {
   return fields;
 }
 
-// A missing field counts as null.
+// A missing field counts as null. In an array, the path can name a position.
 ValueView SortKey(ValueView element, std::string_view path) {
   if (path.empty()) return element;
   if (element.type() != Type::kDocument) return {};
-  return FindField(element.AsDocument(), path).value_or(ValueView());
+  while (element.IsContainer()) {
+    const size_t dot = path.find('.');
+    element = FindDirect(element.AsDocument(), path.substr(0, dot)).value_or(ValueView());
+    if (dot == std::string_view::npos) return element;
+    path.remove_prefix(dot + 1);
+  }
+  return {};
 }
 
 // A missing value equals undefined. -1: it is not there.

@@ -91,8 +91,10 @@ class Reduction {
     for (size_t i = 0; i < operands.size(); ++i) {
       TERRANE_ASSIGN_OR_RETURN(operands[i], i == place ? Result(value_) : (*node.operands[i])(evaluation_));
     }
-    const auto fits = [type = TypeJoinedBy(node)](const Operand& one) { return one && one->type() == type; };
-    const bool can_wait = std::ranges::all_of(operands, fits);
+    const auto fits = [type = TypeJoinedBy(node)](const Operand& one) {
+      return IsNullish(one) ? type == Type::kDocument : one->type() == type;  // $mergeObjects passes over null
+    };
+    const bool can_wait = !IsNullish(value_) && std::ranges::all_of(operands, fits);
     if (!can_wait || (join_ != nullptr && join_->op != node.op)) TERRANE_RETURN_IF_ERROR(JoinPieces());
     if (!can_wait) {  // the operator decides between null and an error
       operands[place] = value_;
