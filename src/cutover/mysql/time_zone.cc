@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 #include <vector>
 
 #include "absl/strings/str_format.h"
 #include "common/status.h"
+#include "document/expression/named_zones.h"
 #include "relational/mapping.h"
 
 namespace terrane::cutover {
@@ -36,17 +36,6 @@ absl::StatusOr<std::vector<ZoneSample>> SampleOffsets(Connection& mysql) {
   return samples;
 }
 
-// Each line of zone.tab has a country, coordinates and the name of a zone.
-std::vector<std::string> NamesOfZones() {
-  const char* folder = std::getenv("TZDIR");
-  std::ifstream table(StrCat(folder != nullptr && *folder != 0 ? folder : "/usr/share/zoneinfo", "/zone.tab"));
-  std::vector<std::string> names;
-  for (std::string country, coordinates, name, rest; table >> country; std::getline(table, rest)) {
-    if (!country.starts_with('#') && table >> coordinates >> name) names.push_back(name);
-  }
-  return names;
-}
-
 }  // namespace
 
 absl::StatusOr<ServerZone> FindServerZone(Connection& mysql) {
@@ -55,7 +44,7 @@ absl::StatusOr<ServerZone> FindServerZone(Connection& mysql) {
 
   TERRANE_ASSIGN_OR_RETURN(const std::vector<ZoneSample> samples, SampleOffsets(mysql));
   const int64_t minutes = samples.front().offset_seconds / 60;
-  std::vector<std::string> names = NamesOfZones();
+  std::vector<std::string> names = document::NamesOfZones();
   names.insert(names.begin(), minutes == 0 ? "UTC"
                                            : absl::StrFormat("%c%02d:%02d", minutes < 0 ? '-' : '+',
                                                              std::abs(minutes) / 60, std::abs(minutes) % 60));

@@ -51,4 +51,14 @@ std::optional<absl::TimeZone> LoadNamedZone(const std::string& name) {
   return link == links->end() ? std::nullopt : LoadZoneFile(link->second);
 }
 
+// Each line of zone.tab has a country, coordinates and the name of a zone.
+std::vector<std::string> NamesOfZones() {
+  std::ifstream table(PathAmongZones("zone.tab"));
+  std::vector<std::string> names;
+  for (std::string country, coordinates, name, rest; table >> country; std::getline(table, rest)) {
+    if (!country.starts_with('#') && table >> coordinates >> name) names.push_back(name);
+  }
+  return names;
+}
+
 }  // namespace terrane::document
