@@ -153,6 +153,14 @@ bool IsBeforeIndex(const StatementContext& context, const OpenGlobalIndex& index
   return time != 0 && WallOfHybrid(time).count() <= index.definition.global().ready_ms();
 }
 
+// The snapshot of a transaction that has taken a value over may still have the document that had it before.
+bool HasTakenOver(const StatementContext& context, const routing::GlobalEntry& entry, const WriteSet::Key& key) {
+  const std::shared_ptr<InTransaction> statement =
+      context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
+  return statement != nullptr && entry.takes > 1 &&
+         statement->transaction->WithChanges([&key](const WriteSet& changes) { return changes.Find(key).has_value(); });
+}
+
 }  // namespace
 
 Task<absl::StatusOr<std::shared_ptr<const OpenGlobalIndex>>> OpenGlobal(StatementContext* context,
@@ -203,7 +211,8 @@ Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const Named
   lookup.is_known = true;
   if (stored->empty()) co_return lookup;
   TERRANE_CO_ASSIGN_OR_RETURN(routing::GlobalEntry entry, routing::GlobalEntry::Parse(*stored));
-  lookup.is_known = entry.collection == context.collection->id;
+  lookup.is_known =
+      entry.collection == context.collection->id && !HasTakenOver(context, entry, {value.index->entries(), key, id});
   lookup.entry = std::move(entry);
   co_return lookup;
 }
