@@ -78,6 +78,25 @@ class AfterSwitch(CutoverCase):
         self.cutover("back")
         self.assertEqual(self.sql("INSERT INTO t VALUES (1, '')", "SELECT note FROM t"), [{"note": "é"}])
 
+    def test_drops_no_trigger_of_another_table(self) -> None:
+        self.follow("CREATE TABLE other (id INT PRIMARY KEY)", "CREATE TRIGGER own BEFORE INSERT ON t FOR EACH ROW DO 1",
+                    "CREATE TRIGGER others BEFORE INSERT ON other FOR EACH ROW DO 1")
+        self.cutover("switch")
+        self.kill()
+        self.db.terrane_cutover.update_one({}, {"$set": {"state.triggers.0.name": "others"}})
+        self.start()
+        self.await_equal()
+        self.assertEqual(len(self.sql("SHOW TRIGGERS LIKE 'other'")), 1)
+
+    def test_fills_a_column_that_is_added_after_the_switch(self) -> None:
+        self.follow()
+        self.cutover("switch")
+        self.sql("ALTER TABLE t ADD n INT DEFAULT 5")
+        wait_for(lambda: "the definition of a table has changed" in self.log(), "the look at the tables")
+        self.db.t.insert_one({"_id": 2})
+        self.cutover("rerun")
+        wait_for(lambda: self.sql("SELECT n FROM t") == [{"n": None}] * 2, "the rows without a value")
+
     def test_names_documents_that_mysql_would_refuse_or_misread(self) -> None:
         self.follow("ALTER TABLE t ADD kind ENUM('a', 'b'), ADD day DATE, ADD next DATE AS (day + INTERVAL 1 YEAR) STORED")
         self.cutover("switch")

@@ -198,7 +198,8 @@ absl::Status Gate::TryDefiners() {
 
 absl::Status Gate::Drop(const std::vector<SavedTrigger>& triggers) {
   if (triggers.empty()) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> existing, ListTriggers());
+  // The names come from the state in Terrane, which others may write.
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<Row> existing, ListOwnTriggers());
   for (const SavedTrigger& trigger : triggers) {
     if (HasTrigger(existing, trigger.name)) TERRANE_RETURN_IF_ERROR(Define("DROP TRIGGER " + QuoteName(trigger.name)));
   }

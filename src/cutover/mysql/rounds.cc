@@ -151,16 +151,25 @@ absl::Status Rounds::CheckMysqlAfterSwitch() {
   if (rows.number < state_.number || rows.number - state_.number > kMostUnstoredNumbers)
     RedoAll("MySQL has lost writes of the tool: it was restored, or is another server");
   state_.number = rows.number;
+  TERRANE_RETURN_IF_ERROR(CheckModelAfterSwitch());
   if (state_.CopiedBackMs() == 0 || Clock::System()->Now() < next_note_) return absl::OkStatus();
   next_note_ = Clock::System()->Now() + kBetweenNotesOfCopied;
   return marker_.WriteCopied({state_.id, state_.CopiedBackMs()});
 }
 
+// The tool then reads no log, so nothing else tells it that a table has changed.
+absl::Status Rounds::CheckModelAfterSwitch() {
+  constexpr int kPausePerCheck = 20;  // with many tables, a check takes long
+  const MonotonicTime start = Clock::System()->Now();
+  // While applications wait, only a refused document is worth the time.
+  if (state_.IsClosed() ? state_.FirstProblem().empty() : start < next_model_check_) return absl::OkStatus();
+  TERRANE_RETURN_IF_ERROR(CheckModel(sides_.mysql, mapping_, sides_.model));
+  next_model_check_ = start + kBetweenRetries + kPausePerCheck * (Clock::System()->Now() - start);
+  return absl::OkStatus();
+}
+
 absl::Status Rounds::RetryProblems() {
   if (!state_.IsClosed() && Clock::System()->Now() < next_retry_) return absl::OkStatus();
-  // After the switch the tool reads no log, so nothing else tells it that a table has got the missing column.
-  if (!state_.CopiesToTerrane() && !state_.FirstProblem().empty())
-    TERRANE_RETURN_IF_ERROR(CheckModel(sides_.mysql, mapping_, sides_.model));
   for (size_t i = 0; i < sides_.model.shapes.size(); ++i) {
     Progress& progress = ProgressOf(i);
     Ids ids;

@@ -35,6 +35,7 @@ class Rounds {
   void RedoAll(const std::string& why);
   absl::StatusOr<bool> ReadFeed();
   absl::Status CheckMysqlAfterSwitch();
+  absl::Status CheckModelAfterSwitch();
   absl::Status CheckModelAfterRerun();
   absl::Status RetryProblems();
   absl::Status StepPasses();
@@ -55,7 +56,7 @@ class Rounds {
   FailedBuilds failed_builds_;  // by collection
   bool forgives_lost_token_;
   int64_t model_checked_for_ = state_.answered;  // the id of a wish
-  MonotonicTime next_retry_{}, next_note_{}, last_passes_ = Clock::System()->Now();
+  MonotonicTime next_retry_{}, next_note_{}, next_model_check_{}, last_passes_ = Clock::System()->Now();
   std::map<std::string, std::string> told_passes_;  // the reason, by collection
   std::set<std::string> told_;
 };
