@@ -55,6 +55,19 @@ std::string_view WithoutBrackets(std::string_view part) {
   return has ? part.substr(1, part.size() - 2) : part;
 }
 
+// At the commas, except those in the format of a date.
+std::vector<std::string_view> SplitTypes(std::string_view types) {
+  std::vector<std::string_view> parts;
+  while (true) {
+    size_t comma = types.find(',');
+    if (const size_t format = types.substr(0, comma).find(":date("); format != std::string_view::npos)
+      comma = types.find(',', types.find(')', format));
+    parts.push_back(types.substr(0, comma));
+    if (comma == std::string_view::npos) return parts;
+    types.remove_prefix(comma + 1);
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<CsvColumns> CsvColumns::Parse(const std::vector<CsvCell>& header, const CsvOptions& options) {
@@ -116,10 +129,10 @@ absl::Status CsvColumns::Rename(std::string_view rename) {
 
 absl::Status CsvColumns::SetTypes(std::string_view types) {
   if (types.empty()) return absl::OkStatus();
-  for (const absl::string_view part : absl::StrSplit(ToAbsl(types), ',')) {
-    const CsvColumn wanted = ParseTitle(FromAbsl(absl::StripAsciiWhitespace(part)));
+  for (const std::string_view part : SplitTypes(types)) {
+    const CsvColumn wanted = ParseTitle(FromAbsl(absl::StripAsciiWhitespace(ToAbsl(part))));
     if (!wanted.typed) {
-      return InvalidArgument("--types: \"", FromAbsl(part),
+      return InvalidArgument("--types: \"", part,
                              "\" is not COLUMN:TYPE with one of the types string, number, int, long, double, decimal, "
                              "bool, date, date(%d.%m.%Y), objectId, json");
     }

@@ -3,12 +3,14 @@
 #include <algorithm>
 #include <charconv>
 #include <cmath>
+#include <ctime>
 #include <limits>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "common/hex.h"
 #include "common/status.h"
@@ -126,6 +128,34 @@ std::optional<Value> ReadNumber(std::string_view text, Kind kind, bool decimal_c
   return Value::Double(value);
 }
 
+bool HasAny(std::string_view format, std::initializer_list<std::string_view> directives) {
+  return std::ranges::any_of(directives, [format](std::string_view one) { return format.find(one) != format.npos; });
+}
+
+// Abseil reads %Z, %j and ISO weeks but ignores them, and its %Y takes all digits that follow.
+absl::StatusOr<absl::Time> ReadTimeIn(const std::string& format, std::string_view text) {
+  const bool has_day = HasAny(format, {"%d", "%e", "%D", "%F", "%c", "%x", "%s"});
+  if (!has_day && HasAny(format, {"%G", "%g", "%V"}))
+    return InvalidArgument("date(", format, "): ISO weeks are not supported");
+  const bool has_offset = HasAny(format, {"%z", "%Ez", "%E*z", "%s"});
+  for (const char* const zone : {"UTC", "GMT", "Z"}) {
+    const std::string exact = absl::StrReplaceAll(format, {{"%%", "%%"},
+                                                           {"%Y%m", "%E4Y%m"},
+                                                           {"%Y%j", "%E4Y%j"},
+                                                           {"%Y%d", "%E4Y%d"},
+                                                           {"%Y%H", "%E4Y%H"},
+                                                           {"%Z", has_offset ? "%Z" : zone}});
+    absl::Time time;
+    if (!absl::ParseTime(exact, ToAbsl(text), &time, nullptr)) continue;
+    if (has_day || !HasAny(format, {"%j"})) return time;
+    std::tm fields{};
+    if (strptime(std::string(text).c_str(), format.c_str(), &fields) != nullptr)
+      return time + absl::Hours(24) * fields.tm_yday;
+  }
+  return InvalidArgument("not a date like ", format,
+                         HasAny(format, {"%Z"}) && !has_offset ? ", with UTC or GMT as %Z" : "");
+}
+
 absl::StatusOr<Value> ReadDate(std::string_view text, const std::string& format) {
   if (format.empty()) {
     // Other programs write a space instead of the T, and leave out the time zone if they mean UTC.
@@ -134,9 +164,7 @@ absl::StatusOr<Value> ReadDate(std::string_view text, const std::string& format)
     if (!ms.ok()) return document::ParseIsoDate(text).status();
     return Value::Date(*ms);
   }
-  absl::Time time;
-  std::string error;
-  if (!absl::ParseTime(format, ToAbsl(text), &time, &error)) return InvalidArgument("not a date like ", format);
+  TERRANE_ASSIGN_OR_RETURN(const absl::Time time, ReadTimeIn(format, text));
   return Value::Date(absl::ToUnixMillis(time));
 }
 

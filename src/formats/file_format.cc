@@ -22,7 +22,12 @@ std::optional<FileFormat> FormatOfFile(std::string_view path) {
     const size_t dot = name.find_last_of("./");
     if (dot == std::string_view::npos || name[dot] == '/') return std::nullopt;
     const std::string_view ending = name.substr(dot + 1);
-    if (ending != "gz" && ending != "zst" && ending != "rejected") return FormatNamed(ending);
+    if (ending != "gz" && ending != "zst" && ending != "rejected") {
+      const std::optional<FileFormat> format = FormatNamed(ending);
+      // An import writes refused BSON documents as JSON.
+      const bool is_rejected = lower.find(".rejected", dot) != std::string::npos;
+      return is_rejected && format == FileFormat::kBson ? FileFormat::kJson : format;
+    }
     name = name.substr(0, dot);
   }
 }

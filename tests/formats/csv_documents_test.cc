@@ -70,6 +70,20 @@ TEST(ReadCsvTest, TakesTypesFromTheUserAndTheHeader) {
   EXPECT_THAT(Read("7,x\n", {.columns = "n:long,name"}), ElementsAre(R"({"n": {"$numberLong": "7"}, "name": "x"})"));
 }
 
+TEST(ReadCsvTest, HeedsEachPartOfADateOrRefusesIt) {
+  const auto read = [](const char* format, const char* text) {
+    return Read(StrCat("d;n\n", text, ";1\n"), {.types = StrCat("d:date(", format, "),n:int")}).at(0);
+  };
+  for (const auto& [format, text] : {std::pair("%Y%m%d", "20240214"),
+                                     {"%Y-%j", "2024-045"},
+                                     {"%b %d, %Y", "Feb 14, 2024"},
+                                     {"%F %H %Z", "2024-02-14 00 GMT"},
+                                     {"%F %H %z %Z", "2024-02-14 01 +0100 CET"}})
+    EXPECT_THAT(read(format, text), HasSubstr("1707868800000")) << format;
+  EXPECT_THAT(read("%F %H %Z", "2024-02-14 01 CET"), HasSubstr("with UTC or GMT as %Z"));
+  EXPECT_THAT(read("%G-W%V-%u", "2024-W07-3"), HasSubstr("ISO weeks are not supported"));
+}
+
 TEST(ReadCsvTest, AcceptsCommonFormsOfNumbers) {
   EXPECT_THAT(Read("a:double,b:number,c:double,d:int\n.5,1e20,\"1,234.5\",007\n"),
               ElementsAre(R"({"a": {"$numberDouble": "0.5"}, "b": {"$numberDouble": "1e+20"}, )"

@@ -72,6 +72,7 @@ TEST(FileFormatTest, TheNameSaysTheFormat) {
   EXPECT_EQ(FormatOfFile("orders.bson"), FileFormat::kBson);
   EXPECT_EQ(FormatOfFile("/tmp/a.b/orders.BSON.gz"), FileFormat::kBson);
   EXPECT_EQ(FormatOfFile("orders.json.gz.rejected"), FileFormat::kJson);
+  EXPECT_EQ(FormatOfFile("orders.bson.gz.rejected"), FileFormat::kJson);
   EXPECT_EQ(FormatOfFile("orders"), std::nullopt);
   EXPECT_EQ(FormatOfFile("a.bson/orders"), std::nullopt);
   EXPECT_EQ(FormatOfFile("a.bson/.gz"), std::nullopt);
