@@ -8,8 +8,8 @@ set(TERRANE_CLIENT_HEADERS
     document/update.h document/value.h rpc/status.h)
 
 # The API, what it imports, and the message that carries details of errors.
-set(TERRANE_CLIENT_PROTOS access cluster common condition documents frames metadata_state nodes placement rpc_status
-    transactions)
+set(TERRANE_CLIENT_PROTOS access changes cluster common condition documents frames metadata_state nodes placement
+    rpc_status transactions)
 
 set(TERRANE_CLIENT_LIBRARIES
     absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::synchronization absl::time
