@@ -35,6 +35,10 @@ absl::StatusOr<v1::ReadChangesResponse> ReadPageOfChanges(client::Client& client
     if (!is_unavailable || *call.deadline < kLongestCallWhileUnavailable)
       call.deadline = std::min(2 * *call.deadline, patience);
     std::this_thread::sleep_for(kBetweenCallsForChanges);
+    if (waiting.is_endless) continue;
+    const auto left = std::chrono::ceil<std::chrono::milliseconds>(end - std::chrono::steady_clock::now());
+    if (left.count() <= 0) return cause;
+    call.deadline = std::min(*call.deadline, left);
   }
 }
 

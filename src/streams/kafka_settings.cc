@@ -97,7 +97,7 @@ std::string LimitsOfKafkaLibrary(int version, std::string_view text) {
     std::string_view subject;
   };
   constexpr std::array<Limit, 3> kLimits = {{{"scram-sha", 0x020601, "SCRAM with Kafka 4"},
-                                             {"gssapi", 0x020b00, "Kerberos with Kafka 4"},
+                                             {"gssapi", 0x020b00, "Kerberos with Kafka 4.0.0"},
                                              {"sasl_", 0x020200, "A broker that demands SASL reauthentication"}}};
   const auto dotted = [](int number) { return StrCat(number >> 16, ".", (number >> 8) & 0xff, ".", number & 0xff); };
   const std::string settings = absl::AsciiStrToLower(ToAbsl(text));
