@@ -164,7 +164,7 @@ std::string PrivilegeText(const v1::Privilege& privilege) {
 }
 
 absl::Status CheckRoles(const Roles& roles) {
-  if (roles.size() > kMostRoles) return InvalidArgument("a user may have up to ", kMostRoles, " roles");
+  if (roles.size() > kMostRoles) return InvalidArgument("a user or role may have up to ", kMostRoles, " roles");
   for (const v1::UserRole& role : roles) TERRANE_RETURN_IF_ERROR(CheckRole(role));
   return absl::OkStatus();
 }

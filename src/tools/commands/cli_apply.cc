@@ -90,7 +90,8 @@ void AddApplyCommand(Command& root, Cli& cli) {
       .Add("file", &apply->document,
            "JSON as for terrane bulk, for example {\"collection\": \"bank.accounts\", \"deleteOne\": {\"filter\": "
            "{\"_id\": 1}}}. "
-           "With \"mustMatch\": true, an operation that finds no document refuses all; - reads standard input")
+           "With \"mustMatch\": true, an operation that neither finds nor inserts a document refuses all; - reads "
+           "standard input")
       .Required();
   command.Add("--collection", &apply->collection, "For the operations that name none").Type("NAME");
   AddRetryOption(command, *apply);

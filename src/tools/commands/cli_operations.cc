@@ -39,8 +39,11 @@ absl::Status AskEachProxy(Cli& cli, const google::protobuf::Message& request, go
                            std::ranges::any_of(me.roles(), [](const v1::UserRole& role) {
                              return role.database().empty() && role.kind() != v1::UserRole::NAMED;
                            });
-  const v1::StatusResponse status =
-      sees_status ? any->Status(call).value_or(v1::StatusResponse()) : v1::StatusResponse();
+  const absl::StatusOr<v1::StatusResponse> asked = sees_status ? any->Status(call) : v1::StatusResponse();
+  if (!asked.ok())
+    cli.err << "note: only the named proxies are asked, because the status fails: " << MessageOf(asked.status())
+            << "\n";
+  const v1::StatusResponse status = asked.value_or(v1::StatusResponse());
   for (const v1::ProxyInfo& proxy : status.proxies()) {
     const bool reachable = !proxy.endpoint().starts_with("0.0.0.0:") && !proxy.endpoint().starts_with("[::]:");
     if (reachable && status.proxies_size() > 1) proxies.insert(proxy.endpoint());
