@@ -13,6 +13,7 @@
 #include "backup/backup_writer.h"
 #include "backup/base_recorder.h"
 #include "common/feature_level.h"
+#include "common/periodic.h"
 #include "common/plural.h"
 #include "terrane/v1/access.pb.h"
 
@@ -185,8 +186,11 @@ absl::Status BackupMaker::ContinueBase(const v1::ArchivedBase& base) {
 
 absl::Status BackupMaker::AddChangesTo(const v1::ArchivedBase& base,
                                        const std::function<absl::Status(int64_t)>& stored) {
-  return IsWrittenByShards(base) ? ArchiveChangesByShards(client_, *jobs_, *archive_, base, call_, stored)
-                                 : ArchiveStreamedChanges(client_, *archive_, base, call_, stored);
+  if (!IsWrittenByShards(base)) return ArchiveStreamedChanges(client_, *archive_, base, call_, stored);
+  // The jobs of the shards can take long, and the removal of a shard waits only for those who ask.
+  const Periodic signs_of_life(
+      kBetweenSignsOfLife, [&] { GiveSignOfLife(client_, base); }, Periodic::First::kAfterPause);
+  return ArchiveChangesByShards(client_, *jobs_, *archive_, base, call_, stored);
 }
 
 absl::Status BackupMaker::AddChanges(bool tells) {

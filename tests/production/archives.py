@@ -260,6 +260,19 @@ def follows_changes_of_collections(site: Site, of_format_2: bool = False) -> Non
         site.refused("the backup is incomplete", "backup", "verify", name)
 
 
+def removal_of_a_shard_waits_for_a_slow_backup(site: Site) -> None:
+    source = Cluster(site, secured=False)
+    source.run("collection", "create", "shop.orders", "--chunks", "2")
+    source.run("backup", "create", "backup")
+    source.fill("shop.orders", 2000)
+    source.run("shard", "drain", "s2", "--wait")
+    backup = site.spawn([str(site.terrane), "backup", "create", "backup", "--max-rate", "12KB", "--dir", "cluster"], "backup.log")
+    wait_until(lambda: len(list((site.work / "backup/base-1").glob("catalog-*"))) > 1, "the backup runs")
+    wait_until(lambda: site.attempt("shard", "remove", "s2", "--dir", "cluster").returncode == 0, "s2 is removed")
+    assert backup.wait() == 0, (site.work / "backup.log").read_text()
+    assert [base["changes"] >= 2000 for base in json.loads(site.run("backup", "list", "backup", "--json"))["bases"]] == [True]
+
+
 def takes_a_new_base_when_changes_are_lost(site: Site) -> None:
     source = Cluster(site, "--shards", "3", secured=False)
     source.run("collection", "create", "shop.orders", "--chunks", "3")

@@ -219,6 +219,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RestoresConsistentMomentsIntoOtherShapes": archives.restores_consistent_moments_into_other_shapes,
     "ResumesABackupIntoS3": archives.resumes_a_backup_into_s3,
     "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
+    "RemovalOfAShardWaitsForASlowBackup": archives.removal_of_a_shard_waits_for_a_slow_backup,
     "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
     "TakesANewBaseAfterAResharding": archives.takes_a_new_base_after_a_resharding,
     "TakesANewBaseWhenAFileIsMissing": archives.takes_a_new_base_when_a_file_is_missing,
