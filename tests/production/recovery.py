@@ -72,6 +72,24 @@ def recovers_from_one_of_three_disks(site: Site) -> None:
     print(cluster.run("check"))
 
 
+def builds_an_index_that_the_survivor_has_missed(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "1", "--replicas", "3", secured=False)
+    cluster.run("collection", "create", "shop.orders", "--shard-key", '{"k": 1}')
+    # Without s1-a, nothing is committed unless s1-c has it.
+    cluster.run("cluster", "kill", "s1-a")
+    cluster.run("insert", "shop.orders", '{"_id": 1, "k": 1}')
+    cluster.run("cluster", "restart", "s1-a")
+    cluster.run("cluster", "kill", "s1-c")
+    cluster.run("index", "create", "shop.orders", '{"k": 1, "n": 1}', "--unique")
+    lose(cluster, "s1-a", "s1-b")
+    cluster.run("cluster", "restart", "s1-c")
+    await_no_leader(cluster, "shard", "recover", "s1")
+    cluster.run("shard", "recover", "s1", "--from", "3", "--yes")
+    hinted = ("find", "shop.orders", "{}", "--hint", "k_1_n_1", "--dir", "cluster")
+    wait_until(lambda: site.attempt(*hinted).returncode == 0, "the shard has the index")
+    site.refused("k_1_n_1", "insert", "shop.orders", '{"_id": 2, "k": 1}', "--dir", "cluster")
+
+
 def refuses_a_metadata_survivor_that_missed_an_index(site: Site) -> None:
     cluster = Cluster(site, "--shards", "1", "--metadata", "3", secured=False)
     cluster.run("collection", "create", "shop.orders")

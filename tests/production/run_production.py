@@ -225,6 +225,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TakesANewBaseWhenAFileIsMissing": archives.takes_a_new_base_when_a_file_is_missing,
     "KeepsBackupsOfFormat1": archives.keeps_format_1,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
+    "BuildsAnIndexThatTheSurvivorHasMissed": recovery.builds_an_index_that_the_survivor_has_missed,
     "RefusesAMetadataSurvivorThatMissedAnIndex": recovery.refuses_a_metadata_survivor_that_missed_an_index,
     "ConsoleShowsAndMovesChunks": console.shows_and_moves_chunks,
     "StreamsLoseNothingWhenKilled": streams.lose_nothing_when_killed,

@@ -102,6 +102,21 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     for (const uint32_t id : changed) Advance(id);
   }
 
+  void TellAgain(const std::string& shard) {
+    const std::vector<uint32_t> ids = node_->Read([&shard](const State& state) {
+      const auto is_there = [&shard](const auto& chunk) { return chunk.second.shard() == shard; };
+      std::vector<uint32_t> there;
+      for (const auto& [id, entry] : state.collections()) {
+        if (std::ranges::any_of(entry.chunks, is_there)) there.push_back(id);
+      }
+      return there;
+    });
+    for (const uint32_t id : ids) done_.erase(id);
+    for (auto& [id, building] : building_)
+      std::erase_if(building.settled, [&shard](const auto& copy) { return copy.first.first == shard; });
+    Look(ids);
+  }
+
   std::optional<IndexProgress> Progress(CollectionId collection) const {
     std::lock_guard lock(mutex_);
     const auto found = progress_.find(collection.value());
@@ -314,6 +329,9 @@ void IndexBackend::StopLeading() {
 }
 void IndexBackend::Changed(std::vector<uint32_t> collections) {
   loop_->Post([collections = std::move(collections)](Loop& loop) { loop.Look(collections); });
+}
+void IndexBackend::TellAgain(std::string shard) const {
+  loop_->Post([shard = std::move(shard)](Loop& loop) { loop.TellAgain(shard); });
 }
 std::optional<IndexProgress> IndexBackend::Progress(CollectionId collection) const {
   return loop_->Progress(collection);

@@ -32,6 +32,8 @@ class IndexBackend {
   void StopLeading();
   // Call it when the records of these collections have changed, or any chunks.
   void Changed(std::vector<uint32_t> collections);
+  // For a shard that may have lost the end of its log, and with it indexes, options or a write gate.
+  void TellAgain(std::string shard) const;
   std::optional<IndexProgress> Progress(CollectionId collection) const;
   // Returns true when all copies know indexes and write gate of this revision, or the collection is gone. Returns false at
   // the deadline.

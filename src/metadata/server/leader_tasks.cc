@@ -1,11 +1,14 @@
 #include "metadata/server/leader_tasks.h"
 
+#include <algorithm>
+
 #include "access/login_mode.h"
 #include "balancer/policy.h"
 #include "common/certificate_setting.h"
 #include "common/compatibility.h"
 #include "common/logging.h"
 #include "common/random.h"
+#include "metadata/catalog/index_backend.h"
 #include "node_planner/policy.h"
 
 namespace terrane::metadata {
@@ -20,6 +23,11 @@ void CreateFirstAdmin(Node& node, Term term, const std::function<void()>& then) 
   });
 }
 
+// A forced recovery changes the members, and leaves one voter.
+bool MayHaveRecovered(const v1::Shard& shard) {
+  return shard.configuration() > 1 && std::ranges::count(shard.replicas(), false, &v1::ShardReplica::learner) == 1;
+}
+
 }  // namespace
 
 void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
@@ -30,6 +38,9 @@ void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
     migrations.insert(migrations.end(), one.migrations.begin(), one.migrations.end());
     collections.insert(collections.end(), one.collections.begin(), one.collections.end());
     settings |= one.settings;
+    for (const v1::Shard& shard : one.delta.shards()) {
+      if (MayHaveRecovered(shard)) backend_.indexes().TellAgain(shard.name());
+    }
   }
   if (!collections.empty()) backend_.Changed(std::move(collections));
   if (!migrations.empty()) backend_.MovesChanged();

@@ -137,7 +137,7 @@ absl::Status MetadataStateMachine::Apply(std::span<const replication::CommittedE
       recent_commands_.Note(state_, applied, command->hybrid_time());
       results[i].value = applied.result;
       if (applied.HasRoutes()) {
-        v1::WatchEvent event = std::move(applied.delta);
+        v1::WatchEvent event = applied.delta;
         if (decorate_) decorate_(&event);
         hub_.Publish(std::make_shared<const v1::WatchEvent>(std::move(event)));
       }
