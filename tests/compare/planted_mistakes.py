@@ -15,12 +15,12 @@ PATCHES = {patch.stem: patch for patch in sorted(HERE.glob("planted/*.patch")) i
 RELINKED = ("bin/terrane-shard", "bin/terrane-proxy")
 
 
-def is_found(patch: Path, build: Path) -> bool:
+def is_found(patch: Path, build: Path, cache: Path) -> bool:
     """The shrunk case must differ with the mistake, and not without it."""
     print(f"== {patch.stem}: {line_after('mistake: ', patch.read_text())}", flush=True)
     with tempfile.TemporaryDirectory(prefix="terrane-planted-") as name:
         directory, found = Path(name), Path(name) / "found.jsonl"
-        plant(patch, build, RELINKED, directory)
+        plant(patch, build, RELINKED, directory, cache)
         for program in "terrane", "terrane-meta":
             shutil.copy(build / "bin" / program, directory)
         search = subprocess.run([HERE / "compare.py", "--terrane", directory / "terrane", "--commands", "20000", "--first",
@@ -41,7 +41,8 @@ def main() -> int:
             parser.error(f"{arguments.build / needed} is missing; run ./dev build")
     if not shutil.which("mongod") or not shutil.which("mongos"):
         parser.error("mongod and mongos must be on the PATH")
-    missed = [name for name in arguments.only if not is_found(PATCHES[name], arguments.build.resolve())]
+    with tempfile.TemporaryDirectory(prefix="terrane-planted-") as cache:
+        missed = [name for name in arguments.only if not is_found(PATCHES[name], arguments.build.resolve(), Path(cache))]
     print(f"not found: {', '.join(missed)}" if missed else f"found: {', '.join(arguments.only)}")
     return 1 if missed else 0
 

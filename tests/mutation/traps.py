@@ -1,23 +1,32 @@
 #!/usr/bin/python3
-"""Shows that the named test of each known trap can fail: the trap's mistake is put into a copy of the code, and the test must see it.
+"""Shows that the named test of each known trap can fail: the trap's mistake is planted in a copy of the program, and the test must see it.
 
-  tests/mutation/traps.py [T17 T46 ...] [--tree DIR] [--seconds 60]
+  tests/mutation/traps.py [T17 T46 ...] [--seconds 60]
 
 traps/T17_some_words.patch is one mistake: lines `mistake:`, `test: <binary> <Suite.Name>`, perhaps `fails:`, `seconds:` and `note:`, then
 the diff of src/ (or `patch: FILE` for one that lies elsewhere). First the named tests must pass without any mistake; then each is
 run alone with the mistake put in, and must fail an expectation. It may also crash or hang where `fails:` says so (`assertion, crash`).
---tree keeps the copy and its build directory for the next run. Exit code 0: every test passed without and failed with its mistake.
+Exit code 0: every test passed without and failed with its mistake.
 """
 import argparse
 import glob
 import os
 import re
+import subprocess
 import sys
+import tempfile
 import time
+from pathlib import Path
 
-from tree_copy import TreeCopy, root
+from tree_copy import run_limited
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
+from planting import ROOT, plant  # noqa: E402
 
 HERE = os.path.dirname(os.path.abspath(__file__))
+BUILD = ROOT / "build/release"
+SERVERS = ("bin/terrane-meta", "bin/terrane-shard", "bin/terrane-proxy")
+WITH_SERVERS = ("cluster_test", "transactions_test")
 KEYS = ("mistake", "test", "fails", "seconds", "note", "patch")
 KINDS = {"assertion", "crash", "hang"}
 
@@ -60,14 +69,15 @@ class Mistake:
         else:
             self.patch = os.path.join(os.path.dirname(self.patch), value)
 
-    def files(self):
-        with open(self.patch) as lines:
-            return [line[len("+++ b/"):].split()[0] for line in lines if line.startswith("+++ b/")]
+
+def built(binary):
+    """Path of the test binary <folder>_test in the build."""
+    return f"tests/{binary.removesuffix('_test')}/{binary}"
 
 
-def run_test(tree, binary, test, seconds):
+def run_test(program, servers, test, seconds):
     """One of passed, assertion, crash, hang, missing; and the end of what the test printed."""
-    code, output = tree.run(f"exec {tree.test_binary(binary)} --gtest_filter={test}", seconds)
+    code, output = run_limited(f"TERRANE_PLANTED_PROGRAMS='{servers}' exec '{program}' --gtest_filter={test}", BUILD, seconds)
     tail = "\n".join(output.splitlines()[-12:])
     if code is None:
         return "hang", tail
@@ -78,30 +88,22 @@ def run_test(tree, binary, test, seconds):
     return ("assertion" if f"[  FAILED  ] {test}" in output else "crash"), tail
 
 
-def put_in(tree, mistake):
-    """Applies the patch; returns what undoes it."""
-    originals = {}
-    for name in mistake.files():
-        if not name.startswith("src/"):
-            sys.exit(f"{mistake.patch}: a mistake is made in src/, not in {name}")
-        with open(tree.file(name)) as source:
-            originals[name] = source.read()
-    code, output = tree.run(f"GIT_CEILING_DIRECTORIES={os.path.dirname(tree.path)} git apply {mistake.patch}", 60)
-
-    def undo():
-        for name, text in originals.items():
-            with open(tree.file(name), "w") as source:
-                source.write(text)
-    if code != 0:
-        undo()
-        return None, output
-    return undo, ""
+def try_mistake(mistake, cache, seconds):
+    """What `run_test` gives for each of its tests."""
+    binaries = {binary for binary, _ in mistake.tests}
+    programs = [*map(built, binaries), *(SERVERS if binaries.intersection(WITH_SERVERS) else ())]
+    with tempfile.TemporaryDirectory(prefix="terrane-planted-") as directory:
+        try:
+            plant(Path(mistake.patch), BUILD, programs, Path(directory), cache)
+        except subprocess.CalledProcessError:
+            return [("not built", "")] * len(mistake.tests)
+        return [run_test(f"{directory}/{binary}", directory, test, mistake.seconds or seconds) for binary, test in mistake.tests]
 
 
 def named_tests():
     """Trap -> named tests, over all tests/*/*_test.cc."""
     named = {}
-    for path in glob.glob(f"{root()}/tests/*/*_test.cc"):
+    for path in glob.glob(f"{ROOT}/tests/*/*_test.cc"):
         with open(path) as source:
             for suite, test in re.findall(r"^TEST(?:_F|_P)?\((\w+),\s*(\w+)\)", source.read(), re.MULTILINE):
                 for trap in re.findall(r"(?<![A-Za-z0-9])T\d\d(?=_)", test):
@@ -112,7 +114,6 @@ def named_tests():
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("only", nargs="*", help="traps or names of patches; all if none is given")
-    parser.add_argument("--tree", help="where the copy is, or shall be, and stays")
     parser.add_argument("--seconds", type=int, default=60, help="limit of one test run, unless the mistake names its own")
     options = parser.parse_args()
     mistakes = [Mistake(path) for path in sorted(glob.glob(f"{HERE}/traps/*.patch"))]
@@ -124,38 +125,24 @@ def main():
 
     started = time.monotonic()
     rows, bad = [], 0
-    with TreeCopy(options.tree) as tree:
-        binaries = sorted({binary for m in mistakes for binary, _ in m.tests})
-        code, output = tree.configure()
-        if code == 0:
-            code, output = tree.build(binaries)
-        if code != 0:
-            sys.exit(f"{output[-4000:]}\nthe tree does not build without any mistake")
-        sound = {}
-        for binary, test in sorted({test for m in mistakes for test in m.tests}):
-            outcome, tail = run_test(tree, binary, test, options.seconds)
-            sound[test] = outcome == "passed"
-            if not sound[test]:
-                print(f"{test} without any mistake: {outcome}\n{tail}", flush=True)
-        print(f"without any mistake: {sum(sound.values())} of {len(sound)} tests pass ({time.monotonic() - started:.0f} s)", flush=True)
+    if subprocess.run([ROOT / "dev", "build", *sorted({binary for m in mistakes for binary, _ in m.tests})]).returncode != 0:
+        sys.exit("the tree does not build without any mistake")
+    sound = {}
+    for binary, test in sorted({test for m in mistakes for test in m.tests}):
+        outcome, tail = run_test(BUILD / built(binary), BUILD / "bin", test, options.seconds)
+        sound[test] = outcome == "passed"
+        if not sound[test]:
+            print(f"{test} without any mistake: {outcome}\n{tail}", flush=True)
+    print(f"without any mistake: {sum(sound.values())} of {len(sound)} tests pass ({time.monotonic() - started:.0f} s)", flush=True)
 
+    with tempfile.TemporaryDirectory(prefix="terrane-planted-") as cache:
         for m in mistakes:
-            undo, output = put_in(tree, m)
-            if undo is None:
-                rows += [(m, test, "no: the patch does not apply") for _, test in m.tests]
-                print(f"{m.name}: the patch does not apply\n{output}", flush=True)
-                continue
-            built, output = tree.build(sorted({binary for binary, _ in m.tests}))
-            if built != 0:
-                print(f"{m.name}: does not compile\n{output[-3000:]}", flush=True)
-            for binary, test in m.tests:
-                outcome, tail = run_test(tree, binary, test, m.seconds or options.seconds) if built == 0 else ("not compiled", "")
+            for (_, test), (outcome, tail) in zip(m.tests, try_mistake(m, Path(cache), options.seconds)):
                 seen = outcome in m.kinds and sound[test]
                 rows.append((m, test, f"yes: {outcome}" if seen else f"no: {outcome}"))
                 print(f"{m.name}: {test}: {rows[-1][2]}", flush=True)
                 if not seen:
                     print(tail, flush=True)
-            undo()
 
     print("\n| trap | the mistake | test | seen failing |\n|---|---|---|---|")
     for m, test, seen in rows:

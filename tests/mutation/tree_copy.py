@@ -1,5 +1,4 @@
 """A copy of the tree with a build directory of its own, in which mistakes are made on purpose."""
-import filecmp
 import os
 import shutil
 import signal
@@ -16,56 +15,45 @@ def root():
                                    text=True).strip()
 
 
-class TreeCopy:
-    """Use as a context: a copy without `directory` is removed at the end; one with it is kept, and brought up to date."""
+def run_limited(command, directory, seconds):
+    """Runs a shell command: (exit code as of subprocess, output). None as the code: `seconds` were over.
 
-    def __init__(self, directory=None):
-        self.kept = directory is not None
-        self.path = os.path.abspath(directory) if directory else tempfile.mkdtemp(prefix="terrane-mutants-")
-        self._update(root())
+    Whatever it has started ends with it.
+    """
+    process = subprocess.Popen(f"ulimit -v {MEMORY_KB}; {command}", cwd=directory, shell=True, text=True, errors="replace",
+                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+                               executable="/bin/bash", start_new_session=True)
+    try:
+        output, _ = process.communicate(timeout=seconds)
+        return process.returncode, output
+    except subprocess.TimeoutExpired:
+        os.killpg(process.pid, signal.SIGKILL)
+        return None, process.communicate()[0]
+
+
+class TreeCopy:
+    """Use as a context: the copy is removed at the end."""
+
+    def __init__(self):
+        self.path = tempfile.mkdtemp(prefix="terrane-mutants-")
+        origin = root()
+        listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=origin)
+        for name in listed.decode().split("\0"):
+            if os.path.isfile(os.path.join(origin, name)):
+                os.makedirs(os.path.dirname(self.file(name)), exist_ok=True)
+                shutil.copy(os.path.join(origin, name), self.file(name))
 
     def __enter__(self):
         return self
 
     def __exit__(self, *_):
-        if not self.kept:
-            shutil.rmtree(self.path)
-
-    def _update(self, origin):
-        listed = subprocess.check_output(["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"], cwd=origin)
-        names = {name for name in listed.decode().split("\0") if name and os.path.isfile(os.path.join(origin, name))}
-        for folder, folders, files in os.walk(self.path):
-            if folder == self.path:
-                folders[:] = [name for name in folders if name != "build"]
-            for file in files:
-                path = os.path.join(folder, file)
-                if os.path.relpath(path, self.path) not in names:
-                    os.remove(path)
-        for name in names:
-            source, copy = os.path.join(origin, name), os.path.join(self.path, name)
-            if os.path.exists(copy) and filecmp.cmp(source, copy, shallow=False):
-                continue
-            os.makedirs(os.path.dirname(copy), exist_ok=True)
-            shutil.copy(source, copy)
-            os.utime(copy)
+        shutil.rmtree(self.path)
 
     def file(self, name):
         return os.path.join(self.path, name)
 
     def run(self, command, seconds):
-        """Runs a shell command in the copy: (exit code as of subprocess, output). None as the code: `seconds` were over.
-
-        Whatever it has started ends with it.
-        """
-        process = subprocess.Popen(f"ulimit -v {MEMORY_KB}; {command}", cwd=self.path, shell=True, text=True, errors="replace",
-                                   stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                                   executable="/bin/bash", start_new_session=True)
-        try:
-            output, _ = process.communicate(timeout=seconds)
-            return process.returncode, output
-        except subprocess.TimeoutExpired:
-            os.killpg(process.pid, signal.SIGKILL)
-            return None, process.communicate()[0]
+        return run_limited(command, self.path, seconds)
 
     def configure(self):
         # File by file, because each mistake changes one.

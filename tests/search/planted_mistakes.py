@@ -16,10 +16,10 @@ PROGRAM = "tests/search/search_test"
 TEST = "--gtest_filter=PropertyTest.EveryPlanGivesTheAnswerOfAScan"
 
 
-def is_found(patch: Path, build: Path) -> bool:
+def is_found(patch: Path, build: Path, cache: Path) -> bool:
     """Some seed must fail with the mistake, and pass without it."""
     with tempfile.TemporaryDirectory(prefix="terrane-planted-") as name:
-        plant(patch, build, [PROGRAM], Path(name))
+        plant(patch, build, [PROGRAM], Path(name), cache)
         seed = re.search(r"TERRANE_SEED=(\d+)", subprocess.run([f"{name}/search_test", TEST], capture_output=True, errors="replace").stdout)
     print(f"{patch.stem}: {line_after('mistake: ', patch.read_text())}: {seed[0] if seed else 'no seed'} fails", flush=True)
     if not seed:
@@ -34,7 +34,8 @@ def main() -> int:
     arguments = parser.parse_args()
     if not (arguments.build / PROGRAM).exists():
         parser.error(f"{arguments.build / PROGRAM} is missing; run ./dev build search_test")
-    missed = [name for name in arguments.only if not is_found(PATCHES[name], arguments.build.resolve())]
+    with tempfile.TemporaryDirectory(prefix="terrane-planted-") as cache:
+        missed = [name for name in arguments.only if not is_found(PATCHES[name], arguments.build.resolve(), Path(cache))]
     print(f"not found: {', '.join(missed)}" if missed else f"found: {', '.join(arguments.only)}")
     return 1 if missed else 0
 

@@ -7,24 +7,22 @@ set -euo pipefail
 root=$(cd "$(dirname "${BASH_SOURCE[0]}")/../.." && pwd)
 seeds=${SEEDS:-3000}
 work=$(realpath "${WORK:-$(mktemp -d)}")
-[[ -n ${WORK:-} ]] || trap 'rm -rf "$work"' EXIT
+cache=$(mktemp -d)
+trap 'rm -rf "$cache"; [[ -n ${WORK:-} ]] || rm -rf "$work"' EXIT
 # The last one belongs to tests/mutation/traps.py, and lies in the path of requests.
 [[ $# != 0 ]] || set -- "$root"/tests/simulation/planted_system/*.patch "$root/tests/mutation/traps/T20_update_does_not_ask.patch"
 mapfile -t patches < <(realpath "$@")
 
 mkdir -p "$work"
 "$root/dev" build system_simulate >"$work/build.log" || { tail -20 "$work/build.log"; exit 1; }
-cd "$root/build/release"
-# shellcheck source=tests/mutation/patched_program.sh
-source "$root/tests/mutation/patched_program.sh"
 
 failed=0
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch)
-  mkdir -p "$work/$name"
+  rm -rf "${work:?}/$name"
   flags=(--seeds "$seeds")
   [[ $name != unique_* ]] || flags+=(--unique)
-  if ! build_patched system_simulate "$patch" "$work/$name"; then
+  if ! "$root/tests/support/planting.py" "$patch" "$root/build/release" "$work/$name" "$cache" bin/system_simulate; then
     echo "FAIL: $name: does not build"
     failed=1
   elif timeout 900 "$work/$name/system_simulate" "${flags[@]}" >"$work/$name.log" 2>&1; then

@@ -12,16 +12,14 @@ mapfile -t patches < <(realpath "$@")
 
 "$root/dev" build >"$work/build.log" || { tail -20 "$work/build.log"; exit 1; }
 cd "$root/build/release"
-# shellcheck source=tests/mutation/patched_program.sh
-source "$root/tests/mutation/patched_program.sh"
 
 failed=0
 for patch in "${patches[@]}"; do
   name=$(basename "$patch" .patch)
   check=$(sed -n '1s/^check: //p' "$patch")
   mkdir "$work/$name"
-  cp bin/terrane{,-meta,-proxy,-shard} "$work/$name"
-  build_patched "terrane-$(sed -n 's|^+++ b/src/\([a-z]*\)/.*|\1|p' "$patch" | head -1)" "$patch" "$work/$name"
+  cp bin/terrane{,-meta} "$work/$name"
+  "$root/tests/support/planting.py" "$patch" . "$work/$name" "$work" bin/terrane-{proxy,shard}
   /usr/bin/python3 -B "$root/tests/soak/soak.py" --terrane "$work/$name/terrane" --seconds "${TRAFFIC:-90}" --dir "$work" \
     --faults >"$work/$name.log" 2>&1 || true
   if finding=$(grep -m1 " s $check: " "$work/$name.log"); then

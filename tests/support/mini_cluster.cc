@@ -24,6 +24,12 @@ void AddSanitizerFlags([[maybe_unused]] std::map<local_cluster::Role, std::vecto
 #endif
 }
 
+// tests/mutation/traps.py names servers with a planted mistake.
+std::filesystem::path DefaultPrograms() {
+  const char* const planted = getenv("TERRANE_PLANTED_PROGRAMS");
+  return planted != nullptr ? planted : TERRANE_BINARY_DIR "/bin";
+}
+
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<MiniCluster>> MiniCluster::Start(MiniClusterOptions options) {
@@ -43,8 +49,7 @@ absl::StatusOr<std::unique_ptr<MiniCluster>> MiniCluster::Start(MiniClusterOptio
   local.flags = std::move(options.flags);
   local.process_flags = std::move(options.process_flags);
   local.tied = true;
-  local.programs =
-      options.programs.empty() ? std::filesystem::path(TERRANE_BINARY_DIR) / "bin" : std::move(options.programs);
+  local.programs = options.programs.empty() ? DefaultPrograms() : std::move(options.programs);
   if (options.network) {
     TERRANE_ASSIGN_OR_RETURN(cluster->network_, FaultNetwork::Start());
     local.route = [network = cluster->network_.get()](const auto& from, const auto& to) {

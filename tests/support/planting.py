@@ -1,44 +1,100 @@
-"""Compiles a patched copy of the sources, and links it in front of the libraries. Sources and build stay as they are."""
-import json
+#!/usr/bin/python3 -B
+"""Builds programs with a planted mistake. Sources and build stay as they are.
+
+It compiles patched copies of the files, and links them in front of the libraries of a current build.
+"""
+import argparse
+import os
 import re
 import shlex
 import shutil
 import subprocess
 from collections.abc import Iterable
 from pathlib import Path
+from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
-# Their files call each other, and the build has inlined these calls. So a patched file alone would have no effect.
-WHOLE_LIBRARIES = ("search",)
+
+
+class Unit(NamedTuple):
+    """One run of the compiler in the build."""
+    compiler: list[str]
+    source: Path
+    output: str
+
+    def unites(self, file: Path) -> bool:
+        return self.source.suffix == ".cxx" and f'"{file}"' in self.source.read_text()
 
 
 def line_after(prefix: str, text: str) -> str:
     return next((line.removeprefix(prefix) for line in text.splitlines() if line.startswith(prefix)), "")
 
 
-def compiler_of(source: Path, build: Path) -> list[str]:
-    """The compiler with the flags of the file's library."""
-    folder = f" -o src/{source.parts[1]}/CMakeFiles/{source.parts[1]}.dir/"
-    command = next(entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())
-                   if folder in entry["command"] and entry["file"].endswith((".cc", "_cxx.cxx")))
-    return shlex.split(command.partition(" -o ")[0])
+def patched_files(patch: Path) -> list[str]:
+    return re.findall(r"^\+\+\+ b/(\S+)", patch.read_text(), re.MULTILINE)
 
 
-def link_arguments(program: str, build: Path) -> list[str]:
-    inputs, variables = re.findall(rf"^build {program}: \S+ ([^|\n]*).*\n((?:  .*\n)+)", (build / "build.ninja").read_text(), re.M)[0]
-    flags = " ".join(line_after(f"  {name} = ", variables) for name in ("FLAGS", "LINK_FLAGS", "LINK_LIBRARIES"))
-    return [argument for argument in shlex.split(f"{inputs} {flags}") if "--dependency-file" not in argument]
+def ninja_tool(build: Path, *arguments: str) -> str:
+    return subprocess.run(["ninja", "-t", *arguments], cwd=build, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def plant(patch: Path, build: Path, programs: Iterable[str], directory: Path) -> None:
-    """Puts the programs with the mistake into the directory. They are named as in the build, such as bin/terrane-shard."""
-    source = Path(line_after("+++ b/", patch.read_text()))
-    shutil.copytree(ROOT / source.parent, directory / source.parent, ignore=shutil.ignore_patterns("*.h"))
-    subprocess.run(["git", "apply", patch], cwd=directory, check=True)
-    files = sorted((directory / source.parent).glob("*.cc" if source.parts[1] in WHOLE_LIBRARIES else source.name))
-    compiler, unit, planted = compiler_of(source, build), directory / "planted.cc", directory / "planted.o"
-    unit.write_text("".join(f'#include "{file}"\n' for file in files))
-    subprocess.run([*compiler, "-w", "-O0", "-g0", "-c", unit, "-o", planted], cwd=build, check=True)
+def steps_of(program: str, build: Path) -> tuple[list[Unit], list[str]]:
+    """The units that the program is made of, and the command that links it."""
+    *commands, last = ninja_tool(build, "commands", program).splitlines()
+    link = shlex.split(last.removeprefix(": && ").removesuffix(" && :"))
+    inputs = set(link)
+    for command in commands:
+        if (archive := re.search(r" qc (\S+) (.*?) &&", command)) and archive[1] in inputs:
+            inputs.update(archive[2].split())
+    compiles = (re.fullmatch(r"(.*) -MD .* -o (\S+) -c (\S+)", command) for command in commands)
+    return [Unit(shlex.split(found[1]), Path(found[3]), found[2]) for found in compiles if found and found[2] in inputs], link
+
+
+def compile_once(unit: Unit, source: Path, output: Path, build: Path, *flags: str) -> str:
+    if not output.exists():
+        subprocess.run([*unit.compiler, "-O1", "-g0", "-w", *flags, "-c", source, "-o", output], cwd=build, check=True)
+    return str(output)
+
+
+def plant(patch: Path, build: Path, programs: Iterable[str], directory: Path, cache: Path) -> None:
+    """Puts the programs into the directory. They are named as in the build, such as bin/terrane-shard.
+
+    `cache` is a folder for what all patches share. It must not outlive a change of the sources.
+    """
+    files = patched_files(patch)
+    for file in files:
+        (directory / file).parent.mkdir(parents=True, exist_ok=True)
+        shutil.copy(ROOT / file, directory / file)
+    subprocess.run(["git", "apply", patch], cwd=directory, check=True,
+                   env={**os.environ, "GIT_CEILING_DIRECTORIES": str(directory.parent)})
+    headers = [file.removeprefix("src/") for file in files if file.endswith(".h")]
+    overlay = ("-iquote", str(directory / "src"))
     for program in programs:
-        subprocess.run([compiler[0], planted, *link_arguments(program, build), "-Wl,--allow-multiple-definition", "-s",
-                        "-o", directory / Path(program).name], cwd=build, check=True)
+        units, link = steps_of(program, build)
+        patched, others = [], []
+        for unit in units:
+            name = unit.output.replace("/", "_")
+            own = [file for file in files if unit.source == ROOT / file or unit.unites(ROOT / file)]
+            patched += [compile_once(unit, directory / file, directory / f"{file}.o", build, *overlay) for file in own]
+            # The rest of a unit may have inlined the correct code. -fPIC forbids that.
+            if headers and any(f"/{header}\n" in ninja_tool(build, "deps", unit.output) for header in headers):
+                others.append(compile_once(unit, unit.source, directory / name, build, "-fPIC", *overlay))
+            elif own and unit.source.suffix == ".cxx":
+                others.append(compile_once(unit, unit.source, cache / name, build, "-fPIC"))
+            elif not own:
+                continue
+            link = [argument for argument in link if argument != unit.output]
+        link[link.index("-o") + 1] = str(directory / Path(program).name)
+        subprocess.run([link[0], *patched, *others, *link[1:], "-Wl,--allow-multiple-definition", "-s"], cwd=build, check=True)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    for name in "patch", "build", "directory", "cache":
+        parser.add_argument(name, type=lambda text: Path(text).resolve())
+    parser.add_argument("programs", nargs="+")
+    plant(**vars(parser.parse_args()))
+
+
+if __name__ == "__main__":
+    main()
