@@ -4,7 +4,7 @@ import sys
 from operator import itemgetter
 from typing import Any
 
-from site_of_test import SOURCE, Cluster, Site
+from site_of_test import SOURCE, Cluster, Site, wait_until
 
 sys.path.append(str(SOURCE / "tests/support"))
 from snapshot_reads import Snapshot  # noqa: E402
@@ -23,8 +23,20 @@ def _expect_same(snapshot: Snapshot, first: list[Any], dice: random.Random) -> N
         assert snapshot.find(sort={"_id": direction}) == first[::direction]
 
 
-def outlast_writes_moves_and_failovers(site: Site) -> None:
+def two_replicated_shards(site: Site) -> Cluster:
     cluster = Cluster(site, "--shards", "2", "--replicas", "3", secured=False)
+
+    def levels() -> set[int]:
+        status = cluster.status()
+        return {status["feature_level"], *(shard.get("statistics", {}).get("feature_level", 0) for shard in status["shards"])}
+
+    # A new shard raises its level only when it has heard from all replicas. Until then it inherits no old versions.
+    wait_until(lambda: len(levels()) == 1, "the shards have the cluster's feature level")
+    return cluster
+
+
+def outlast_writes_moves_and_failovers(site: Site) -> None:
+    cluster = two_replicated_shards(site)
     cluster.run("balancer", "off")
     cluster.restart_with("shard", "--history-bytes=256KiB")
     items, dice = cluster.mongo().shop.items, random.Random(1)
@@ -57,7 +69,7 @@ def outlast_writes_moves_and_failovers(site: Site) -> None:
 
 def outlast_moves_there_and_back(site: Site) -> None:
     """Each shard then needs old versions from the other before it can pass them on."""
-    cluster = Cluster(site, "--shards", "2", "--replicas", "3", secured=False)
+    cluster = two_replicated_shards(site)
     cluster.run("balancer", "off")
     client = cluster.mongo()
     items = client.shop.items
