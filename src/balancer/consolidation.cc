@@ -49,7 +49,7 @@ absl::StatusOr<std::vector<ShardIndex>> ChooseShardsToDrain(const Snapshot& snap
     const std::string& name = snapshot.shards[shard].name;
     if (std::ranges::any_of(ledger.UnitsOn(shard), &Unit::pinned)) return name + " has pinned chunks";
     for (int zone = 0; zone < ledger.zones(); ++zone) {
-      if (ledger.Takes(shard) && ledger.InZone(shard, zone) && left_in_zone[static_cast<size_t>(zone)] == 1)
+      if (ledger.InZone(shard, zone) && left_in_zone[static_cast<size_t>(zone)] == (ledger.Takes(shard) ? 1U : 0U))
         return name + " is the last shard of a zone";
     }
     if (load > wish.most_load * static_cast<double>(staying - 1)) {

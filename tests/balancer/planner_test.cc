@@ -323,6 +323,9 @@ TEST(ConsolidationTest, KeepsBusyShardsAndTheLastOneOfAZone) {
   cluster.Add(1, 1);
   cluster.Add(2, 100);
   EXPECT_THAT(*ChooseShardsToDrain(cluster.snapshot, cluster.policy, {}), ElementsAre(1));
+  cluster.snapshot.shards[0].incomplete = true;
+  EXPECT_FALSE(ChooseShardsToDrain(cluster.snapshot, cluster.policy, {}).ok());
+  cluster.snapshot.shards[0].incomplete = false;
   cluster.snapshot.chunks[1].load = 1500;
   EXPECT_THAT(MessageOf(ChooseShardsToDrain(cluster.snapshot, cluster.policy, {}).status()),
               HasSubstr("1500 requests/s"));
