@@ -41,8 +41,8 @@ void Clock::TakeSystemWallFrom(const Clock* source) {
 }
 
 Clock* Clock::System() {
-  static SystemClock clock;
-  return &clock;
+  static Clock* const clock = new SystemClock;
+  return clock;
 }
 
 }  // namespace terrane
