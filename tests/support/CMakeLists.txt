@@ -25,10 +25,17 @@ target_compile_definitions(support_cluster PRIVATE TERRANE_BINARY_DIR="${CMAKE_B
 add_library(fault_preload MODULE EXCLUDE_FROM_ALL fault_preload.c)
 set_target_properties(fault_preload PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
-# Without the optimizer, all code of a function stays under its symbol.
-add_library(tsan_handoffs OBJECT EXCLUDE_FROM_ALL tsan_handoffs.cc)
-target_compile_options(tsan_handoffs PRIVATE -O0)
-if(TERRANE_SANITIZE STREQUAL thread)
-  target_link_libraries(rpc INTERFACE $<TARGET_OBJECTS:tsan_handoffs>)
-  add_dependencies(rpc tsan_handoffs)
-endif()
+# Under ThreadSanitizer, each program that uses `library` gets the functions of tsan_NAME_handoffs.cc.
+function(terrane_tsan_handoffs name library)
+  set(target tsan_${name}_handoffs)
+  add_library(${target} OBJECT EXCLUDE_FROM_ALL ${target}.cc)
+  target_include_directories(${target} PRIVATE ..)
+  # Without the optimizer, all code of a function stays under its symbol.
+  target_compile_options(${target} PRIVATE -O0)
+  if(TERRANE_SANITIZE STREQUAL thread)
+    target_link_libraries(${library} INTERFACE $<TARGET_OBJECTS:${target}>)
+    add_dependencies(${library} ${target})
+  endif()
+endfunction()
+terrane_tsan_handoffs(grpc rpc)
+terrane_tsan_handoffs(rocksdb storage)

@@ -1,7 +1,4 @@
-// Shows ThreadSanitizer how Debian's gRPC and Abseil hand data from one thread to another. They are not instrumented, and
-// use futexes and atomics that the sanitizer cannot see. Programs of the preset `tsan` get these functions in front of the
-// libraries' own. Each one states only an order that the library guarantees.
-#include <dlfcn.h>
+// Shows ThreadSanitizer how Debian's gRPC and Abseil hand data from one thread to another.
 #include <grpc/grpc.h>
 #include <grpcpp/support/server_callback.h>
 
@@ -10,21 +7,11 @@
 
 #include "absl/status/status.h"
 #include "absl/synchronization/mutex.h"
+#include "support/tsan_handoff.h"
 
-// NOLINTBEGIN(bugprone-reserved-identifier): clang-tidy does not find the header of GCC's sanitizer
-extern "C" void __tsan_acquire(void* address);
-extern "C" void __tsan_release(void* address);
-// NOLINTEND(bugprone-reserved-identifier)
+using terrane::tsan::Original;
 
 namespace {
-
-// The library's function that the caller replaces. It has the same symbol.
-template <typename Function>
-[[gnu::noinline]] Function* Original() {
-  Dl_info caller;
-  if (dladdr(__builtin_return_address(0), &caller) == 0 || caller.dli_sname == nullptr) std::abort();
-  return reinterpret_cast<Function*>(dlsym(RTLD_NEXT, caller.dli_sname));
-}
 
 grpc_event Completed(grpc_event event) {
   if (event.type == GRPC_OP_COMPLETE && event.tag != nullptr) __tsan_acquire(event.tag);
