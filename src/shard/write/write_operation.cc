@@ -1,6 +1,7 @@
 #include "shard/write/write_operation.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "common/status.h"
 #include "frames/loop.h"
@@ -93,27 +94,32 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
     };
   }
   struct Answers {
+    std::mutex mutex;  // the log may tell about one entry while it answers an earlier one
     std::vector<ProposeResult> results;
-    size_t missing;
-    size_t early_missing;  // entries that may not be durable yet
+    size_t missing = 0;
+    size_t early_missing = 0;  // entries that may not be durable yet
     std::optional<uint64_t> early;
     Latches::Hold hold;
     std::function<void(std::vector<ProposeResult>)> then;
   };
-  const auto answers =
-      std::make_shared<Answers>(Answers{std::vector<ProposeResult>(entries.size()), entries.size(), entries.size(),
-                                        std::nullopt, std::move(hold_), std::move(then)});
+  const auto answers = std::make_shared<Answers>();
+  answers->results.resize(entries.size());
+  answers->missing = answers->early_missing = entries.size();
+  answers->hold = std::move(hold_);
+  answers->then = std::move(then);
   for (size_t i = 0; i < entries.size(); ++i) {
-    // The log calls these one at a time, so no lock is needed.
     auto done = [self = shared_from_this(), answers, i](ProposeResult result) {
+      std::unique_lock lock(answers->mutex);
       if (answers->early) {
         if (--answers->missing > 0) return;
+        lock.unlock();
         answers->hold.Release();
         return self->core_.early_writes->End(*answers->early);
       }
       if (result.outcome == replication::ProposeOutcome::kApplied) self->unconfirmed_.reset();
       answers->results[i] = std::move(result);
       if (--answers->missing > 0) return;
+      lock.unlock();
       self->hold_ = std::move(answers->hold);
       answers->then(std::move(answers->results));
     };
@@ -121,8 +127,10 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
     if (durable) {
       early.when_synced = *durable == v1::LEADER;
       early.tell = [self = shared_from_this(), answers] {
+        std::unique_lock lock(answers->mutex);
         if (--answers->early_missing > 0) return;
         answers->early = self->core_.early_writes->Begin(self->early_name_);
+        lock.unlock();
         self->unconfirmed_.reset();
         for (ProposeResult& result : answers->results) result.outcome = replication::ProposeOutcome::kApplied;
         answers->then(std::move(answers->results));
