@@ -430,14 +430,17 @@ absl::Status LocalCluster::AwaitHealthy(const std::vector<ClusterProcess>& proce
   std::atomic<bool> give_up = false;
   const rpc::TlsFiles tls = Tls();
   const auto await = [&](const ClusterProcess& process) -> absl::Status {
+    milliseconds limit(500);
     while (!give_up) {
       if (State(process.process) == ProcessState::kStopped) {
         give_up = true;
         return EndedAtStart(process);
       }
       TERRANE_RETURN_IF_ERROR(NotInterrupted());
-      const absl::Status health = CheckHealth(process.endpoint, milliseconds(500), tls);
+      const absl::Status health = CheckHealth(process.endpoint, limit, tls);
       if (health.ok()) return health;
+      // Each check makes a new connection. On a slow machine, no handshake may fit into the first limit.
+      if (absl::IsDeadlineExceeded(health)) limit = std::min(2 * limit, milliseconds(4000));
       if (rpc::NothingWasSent(health) && !rpc::NobodyListens(health)) {
         const absl::Status why = rpc::Diagnose(process.endpoint, tls, milliseconds(500));
         if (absl::IsFailedPrecondition(why)) {  // waiting does not help
