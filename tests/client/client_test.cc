@@ -34,7 +34,9 @@ class FakeProxy final : public v1::Documents::CallbackService {
  public:
   FakeProxy() { server_ = *rpc::Server::Start({}, {this}); }
   ~FakeProxy() override {
+    std::unique_lock lock(mutex_);
     for (const rpc::Done& done : silenced_) done(Unavailable("the end"));
+    lock.unlock();
     server_->Shutdown(0ms);
     if (placeholder_ >= 0) close(placeholder_);
   }
@@ -56,7 +58,7 @@ class FakeProxy final : public v1::Documents::CallbackService {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call& call, rpc::Done done) {
       for (int i = 0; i < resent; ++i) call.NoteResent();
       retries.push_back(request->retry());
-      if (silent) return silenced_.push_back(done);
+      if (silent) return Silence(done);
       response->set_matched(1);
       done(NextAnswer());
     });
@@ -73,7 +75,7 @@ class FakeProxy final : public v1::Documents::CallbackService {
   grpc::ServerUnaryReactor* UpdateMany(grpc::CallbackServerContext* context, const v1::UpdateManyRequest* request,
                                        v1::UpdateManyResponse* response) override {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, rpc::Done done) {
-      if (silent) return silenced_.push_back(done);
+      if (silent) return Silence(done);
       if (old) return done(absl::UnimplementedError(""));
       retries.push_back(request->retry());
       const int before = request->resume_token().empty() ? 0 : std::stoi(request->resume_token());
@@ -115,7 +117,7 @@ class FakeProxy final : public v1::Documents::CallbackService {
   grpc::ServerUnaryReactor* FindOne(grpc::CallbackServerContext* context, const v1::FindOneRequest* request,
                                     v1::FindOneResponse* response) override {
     return rpc::RunUnary(context, &finders_, [=, this](const rpc::Call&, rpc::Done done) {
-      if (silent) return silenced_.push_back(done);
+      if (silent) return Silence(done);
       const int here = request->resume_token().empty() ? 0 : std::stoi(request->resume_token());
       finds.push_back(here);
       if (alive > 0) {
@@ -147,6 +149,11 @@ class FakeProxy final : public v1::Documents::CallbackService {
     answers.pop_front();
     return answer;
   }
+  void Silence(const rpc::Done& done) {
+    const std::lock_guard lock(mutex_);
+    silenced_.push_back(done);
+  }
+  std::mutex mutex_;
   std::vector<rpc::Done> silenced_;
   Executor finders_{"find", 2};
   std::unique_ptr<rpc::Server> server_;

@@ -22,7 +22,7 @@ namespace {
 
 class FeedTest : public ::testing::Test, public FeedReceiver {
  protected:
-  ~FeedTest() override {
+  void TearDown() override {
     port_.reset();
     feeds_.reset();
     loops_.Stop();

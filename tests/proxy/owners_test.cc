@@ -318,7 +318,7 @@ TEST_F(ProxyServerTest, SaysThatAShardIsNotRunningWhenTheDeadlineEndsALaterAttem
     a_.refuse = {Unavailable("cannot connect: connection refused")};
     a_.silent = true;
   }
-  EXPECT_THAT(Update(Id("a"), Inc(), false, 300ms).status().ToString(),
+  EXPECT_THAT(Update(Id("a"), Inc(), false, 300ms * ::terrane::testing::kSlowness).status().ToString(),
               HasSubstr("cannot connect: connection refused"));
 }
 

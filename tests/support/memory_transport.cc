@@ -20,6 +20,7 @@ class MemoryNetwork::Endpoint {
   ~Endpoint() { Stop(); }
 
   void Start(PeerReceiver* receiver) {
+    std::lock_guard lock(receiver_mutex_);
     receiver_ = receiver;
     thread_ = std::thread([this] { Run(); });
   }
