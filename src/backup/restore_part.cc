@@ -114,7 +114,7 @@ void HoldExpiry(v1::Catalog* catalog, std::vector<std::string>* warnings) {
       if (!index.has_expire_after_seconds()) continue;
       warnings->push_back(StrCat("expiry is held. To let it go on: terrane index set ", collection.name(), " ",
                                  index.name(), " --expire-after ", index.expire_after_seconds(), "s"));
-      index.set_expire_after_seconds(INT32_MAX);
+      index.clear_expire_after_seconds();
     }
   }
 }

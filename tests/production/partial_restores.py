@@ -63,7 +63,9 @@ def check_database_returns_with_held_expiry(cluster: Cluster, db: Any) -> None:
     copy = db.client.copy
     assert sorted(copy.list_collection_names()) == sorted(db.list_collection_names()) == ["few", "log", "orders", "sessions"]
     assert [list(copy[name].find()) for name in ("log", "sessions")] == [list(db[name].find()) for name in ("log", "sessions")]
-    assert copy.few.count_documents({}) == 5 and copy.sessions.index_information()["seen_1"]["expireAfterSeconds"] == 2**31 - 1
+    assert copy.few.count_documents({}) == 5 and "expireAfterSeconds" not in copy.sessions.index_information()["seen_1"]
+    cluster.run("index", "set", "copy.sessions", "seen_1", "--expire-after", "1500000000s")
+    assert copy.sessions.index_information() == db.sessions.index_information()
 
     copy.log.drop()
     copy.command("create", "log", viewOn="orders", pipeline=[])
