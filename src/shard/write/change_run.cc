@@ -10,6 +10,7 @@
 #include "rpc/transaction_errors.h"
 #include "shard/state/unique_check.h"
 #include "shard/transaction/transaction_path.h"
+#include "shard/transaction/transaction_statement.h"
 #include "shard/write/patches.h"
 
 namespace terrane::shard {
