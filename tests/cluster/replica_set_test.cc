@@ -148,9 +148,9 @@ class OldCopyTest : public ReplicaSetTest {
     fs::rename(Data(replica), cluster_->directory() / "this-week");
     fs::rename(cluster_->directory() / "last-week", Data(replica));
     (void)cluster_->processes().StartProcess(name);
+    // The log alone proves nothing: a replica that serves would also log why its heartbeats are refused.
     EXPECT_TRUE(Await([&] {
-      return cluster_->processes().Process(name)->state == local_cluster::ProcessState::kStopped ||
-             LogOf(replica).find("is an old copy") != std::string::npos;
+      return cluster_->processes().Process(name)->state == local_cluster::ProcessState::kStopped;
     })) << LogOf(replica);
     EXPECT_THAT(LogOf(replica), HasSubstr("is an old copy"));
   }
