@@ -89,7 +89,7 @@ TEST_F(StoreTest, T70_ReadsGoToTheBatchFirst) {
   EXPECT_EQ(**batch->GetDocument(kCopy, Key(1), "id"), "new");
   EXPECT_FALSE(batch->GetDocument(kCopy, Key(2), "id")->has_value());
   EXPECT_EQ(**batch->GetDocument(kCopy, Key(3), "id"), "old3");
-  EXPECT_EQ(**batch->GetDocument(kCopy, Key(9), "id"), "added");
+  EXPECT_EQ(*batch->GetDocument(kCopy, Key(9), "id"), "added");
   EXPECT_FALSE(batch->GetDocument(kNeighbour, Key(1), "id")->has_value());
   batch->PutDocument(kCopy, Key(1), "id", "newer");
   EXPECT_EQ(**batch->GetDocument(kCopy, Key(1), "id"), "newer");
