@@ -100,11 +100,11 @@ class CsvWriter : public DocumentWriter {
     if (!is_new) return found->second;
     if (name.empty() || name.find('.') != std::string_view::npos) {
       return InvalidArgument("a table has no column for the field \"", name, "\": its name ",
-                             name.empty() ? "is empty" : "contains a dot", ". --format json keeps it");
+                             name.empty() ? "is empty" : "contains a dot", ". --format ndjson keeps it");
     }
     if (columns_.size() == kMaxColumns) {
       return InvalidArgument("the documents have more than ", kMaxColumns,
-                             " different fields, too many for a table. --format json keeps them");
+                             " different fields, too many for a table. --format ndjson keeps them");
     }
     const auto place = before ? std::find(order_.begin(), order_.end(), *before) + 1 : order_.begin();
     order_.insert(place, columns_.size());

@@ -82,7 +82,7 @@ struct TableIndex {
   std::string name;
   std::vector<std::string> columns;
   bool unique = false;
-  bool plain = true;  // it orders whole columns: no prefix, expression, FULLTEXT or SPATIAL
+  bool plain = true;  // it has whole columns: no prefix, expression, FULLTEXT or SPATIAL
 };
 
 struct Table {

@@ -228,6 +228,8 @@ TEST_F(CliClusterTest, RepeatsAnImportWithoutStoringDocumentsTwice) {
   EXPECT_THAT(Terrane(import).out, StartsWith("imported 2 documents"));
   EXPECT_THAT(Terrane(import).out, HasSubstr("; 2 of them were stored before"));
   EXPECT_EQ(Terrane({"count", "io.repeat"}).out, "2\n");
+  EXPECT_THAT(Terrane({"import", "io.repaet", file.native()}).err,
+              HasSubstr("Did you mean io.repeat? Or add --create"));
 
   std::ofstream(file) << "{\"_id\": 1, \"a\": 1}\n";
   EXPECT_EQ(Terrane({"import", "io.repeat", file.native(), "--mode", "upsert"}).exit, 0);

@@ -31,6 +31,11 @@ class Constraints(CutoverCase):
         self.db.t.insert_one({"email": "a@b"})
         self.assertEqual(self.db.command("insert", "t", documents=[{"email": "A@B"}])["writeErrors"][0]["code"], 11000)
 
+    def test_keeps_the_keys_of_a_memory_table(self) -> None:
+        self.sql("CREATE TABLE t (id INT PRIMARY KEY, code INT NOT NULL UNIQUE) ENGINE = MEMORY", "INSERT INTO t VALUES (1, 7)")
+        self.assertNotIn("unique key", self.output("import", "--from", self.uri))
+        self.assertEqual(self.db.command("insert", "t", documents=[{"code": 7}])["writeErrors"][0]["code"], 11000)
+
     def test_compares_generated_columns(self) -> None:
         self.follow("CREATE TABLE t (id INT PRIMARY KEY, n INT, twice INT AS (2 * n) STORED)", "INSERT INTO t (id, n) VALUES (1, 1)")
         self.cutover("switch")

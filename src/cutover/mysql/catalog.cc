@@ -52,7 +52,9 @@ absl::Status LoadIndexes(Connection& mysql, Table* table) {
       table->indexes.push_back({.name = name.value_or(""), .unique = not_unique == "0"});
     relational::TableIndex& index = table->indexes.back();
     index.columns.push_back(column.value_or(""));
-    index.plain = index.plain && column && !prefix && type == "BTREE";
+    // Elsewhere a hash stands for values that are too long for an index.
+    const bool is_ordinary = type == "BTREE" || (type == "HASH" && table->engine == "MEMORY");
+    index.plain = index.plain && column && !prefix && is_ordinary;
   }
   return absl::OkStatus();
 }

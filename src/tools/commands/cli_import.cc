@@ -114,7 +114,8 @@ absl::StatusOr<document::ShardKeyPattern> OpenCollection(Cli& cli, client::Clien
   const absl::StatusOr<v1::CollectionInfo> info = FindCollection(cli, client, arguments.collection);
   if (absl::IsNotFound(info.status())) {
     if (arguments.create) return CreateCollection(cli, client, arguments);
-    return absl::NotFoundError(StrCat(MessageOf(info.status()), ". Or add --create to create it"));
+    const std::string_view end = MessageOf(info.status()).ends_with('?') ? "" : ".";
+    return NotFound(MessageOf(info.status()), end, " Or add --create to create it");
   }
   TERRANE_RETURN_IF_ERROR(info.status());
   *has_collation = info->collection().options().has_collation();
