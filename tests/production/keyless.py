@@ -182,3 +182,28 @@ def slow_transactions_get_through(site: Site) -> None:
             ended.set()
         writer.result()
     assert client.shop.t.find_one(1)["slow"] == 2
+
+
+def writes_get_through_on_either_shard(site: Site) -> None:
+    """Others keep changing the document. Its shard is not always the first that the search asks."""
+    cluster = Cluster(site, secured=False)
+    cluster.run("collection", "create", "shop.t", "--shard-key", '{"k": 1}', "--split-at", '{"k": 0}')
+    busy = cluster.mongo().shop.t
+    busy.insert_one({"_id": 1, "k": 1, "n": 0})
+    ended = threading.Event()
+
+    def disturb() -> int:
+        count = 0
+        while not ended.is_set():
+            count += busy.update_one({"_id": 1}, {"$inc": {"n": 1}}).modified_count
+        return count
+
+    with ThreadPoolExecutor(5) as pool:
+        writers = [pool.submit(disturb) for _ in range(4)]
+        try:
+            wait_until(lambda: busy.find_one()["n"] > 0, "the first write")
+            for key in -1, 2, -2, 3, -3:
+                assert pool.submit(busy.update_one, {"_id": 1}, {"$set": {"k": key}}).result(timeout=20).modified_count == 1
+        finally:
+            ended.set()
+    assert list(busy.find()) == [{"_id": 1, "k": -3, "n": sum(writer.result() for writer in writers)}]

@@ -316,6 +316,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RepeatsFollowTheirOutcomes": keyless.repeats_follow_their_outcomes,
     "WorkersTakeEachJobOnce": keyless.workers_take_each_job_once,
     "SlowTransactionsGetThrough": keyless.slow_transactions_get_through,
+    "WritesGetThroughOnEitherShard": keyless.writes_get_through_on_either_shard,
     "KeysChangeDuringAResharding": shard_keys.keys_change_during_a_resharding,
     "RepeatedKeyChangesOutlastAResharding": shard_keys.repeated_key_changes_outlast_a_resharding,
     "RefinesAShardKey": shard_keys.refines_a_key,

@@ -85,13 +85,18 @@ void Transaction::PassOnClaims(Options* next) const {
 }
 
 // The first request of a transaction takes its claims, before its snapshot. So this one only reads a key without a document.
-void Transaction::ClaimAt(const v1::Route& contested, frames::Done then) {
+void Transaction::ClaimAtContested(frames::Done then) {
+  std::unique_lock lock(mutex_);
+  const std::optional<v1::Route> contested = std::exchange(contested_, std::nullopt);
+  lock.unlock();
+  if (!contested) return then(absl::OkStatus());
   using GetCall = ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>;
   const auto caller = std::make_shared<frames::Call>(std::nullopt, std::nullopt, environment_.calls->clock);
   caller->Attach(ForCall());
-  const CallScope scope{CollectionId(contested.collection_id()), began_ + environment_.default_deadline, caller.get()};
-  const auto get = std::make_shared<GetCall>(environment_.calls, scope, contested.range().min(), /*write=*/false, kGet);
-  get->request.mutable_key()->set_shard_key(contested.range().min());
+  const CallScope scope{CollectionId(contested->collection_id()), began_ + environment_.default_deadline, caller.get()};
+  const auto get =
+      std::make_shared<GetCall>(environment_.calls, scope, contested->range().min(), /*write=*/false, kGet);
+  get->request.mutable_key()->set_shard_key(contested->range().min());
   get->request.mutable_key()->set_id(document::EncodeId({document::Type::kUndefined, ""}));
   get->then = [caller, then = std::move(then)](CallEnd, const absl::Status&, GetCall&) { then(absl::OkStatus()); };
   get->Start();
@@ -198,9 +203,9 @@ void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then
     }
     ++statements_;
     absl::Status status = CheckOpen();
-    const std::optional<v1::Route> contested = std::exchange(contested_, std::nullopt);
+    const bool claims_first = status.ok() && contested_;
     lock.unlock();
-    if (status.ok() && contested) return ClaimAt(*contested, then);
+    if (claims_first) return ClaimAtContested(then);
     if (!status.ok()) commands_.Pass();
     then(std::move(status));
   });

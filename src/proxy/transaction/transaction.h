@@ -77,6 +77,8 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   std::vector<uint64_t> ClaimsForRepeat() const;
   // The same with their length and place, which follow from how this try has lost.
   void PassOnClaims(Options* next) const;
+  // Takes the claims at Options::contested, if that is set. Call it before the first statement, unless BeginStatement does.
+  void ClaimAtContested(frames::Done then);
 
   // ---- statements --------------------------------------------------------------------------------------------------
 
@@ -149,7 +151,6 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
 
   std::optional<std::set<std::string>> LockedShards() override;
   void AddLocks(const std::string& shard, v1::ShardLocksRequest* request) override;
-  void ClaimAt(const v1::Route& contested, frames::Done then);
   // The steps of a commit, which has the turn of commands_.
   void CheckMissing(const frames::Call& call, frames::Done done);
   void Decide(const frames::Call& call, frames::Done done);

@@ -21,6 +21,8 @@
 namespace terrane::proxy {
 namespace {
 
+using Claims = OwnTransaction::Claims;
+
 absl::Status NotEndedInTime(std::string_view what, const absl::Status& last) {
   return rpc::WithReason(Unavailable(what, " has not ended in time: ", MessageOf(last)),
                          v1::ErrorDetail::OUTCOME_UNKNOWN);
@@ -175,9 +177,9 @@ bool MayHaveMetRecord(const absl::Status& error) {
 }
 
 // Returns the stored outcome, as OwnTransaction::Commit.
-Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, const std::vector<uint64_t>& claims,
-                         OwnTransaction* own) {
-  Counts counts = co_await ChangeOrInsert(own->Begin(claims), write);
+Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, Claims claims, OwnTransaction* own) {
+  co_await own->Begin(claims);
+  Counts counts = co_await ChangeOrInsert(own->inside(), write);
   // Another attempt may have gone straight to an earlier holder of the value, just before this snapshot.
   if (counts.ok() && context.is_repeatable &&
       (counts->matched() > 0 || !write.value || !IsFirstHolder(*write.value, own->attempt())) &&
@@ -194,13 +196,13 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
                             std::shared_ptr<Turns>* turn) {
   constexpr int kQuickAttempts = 3;
   int same_losses = 0;
-  std::vector<uint64_t> claims;
   std::vector<uint64_t> lost;  // the claims of the attempt before
   while (true) {
     if (context.caller->cancelled()) co_return absl::CancelledError("the caller went away");
     if (context.clock().Now() >= give_up)
       co_return NotEndedInTime("the write", Unavailable("other writes want the same documents"));
-    Counts counts = co_await AttemptOnce(context, write, claims, own);
+    const Claims where = same_losses > 0 ? Claims::kWhereLost : Claims::kNowhere;
+    Counts counts = co_await AttemptOnce(context, write, where, own);
     if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
     const absl::Status error = counts.status();
     if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();
@@ -216,9 +218,8 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
       co_return CountsOfOutcome(counts, error);
     }
     // In a queue, the next attempt chooses another document. Claims help only if it is always the same one.
-    claims = own->attempt().ClaimsForRepeat();
-    if (std::exchange(lost, claims) != claims) claims.clear();
-    same_losses = claims.empty() ? 0 : same_losses + 1;
+    const std::vector<uint64_t> claims = own->attempt().ClaimsForRepeat();
+    same_losses = std::exchange(lost, claims) == claims && !claims.empty() ? same_losses + 1 : 0;
     // An open transaction may have locked the document. Then the other writes need not wait behind this one.
     const bool waits = same_losses >= kQuickAttempts;
     if (waits && *turn != nullptr) std::exchange(*turn, nullptr)->Pass();
@@ -291,9 +292,9 @@ Task<Counts> ChangeWithEntries(const WriteContext& context, const Write& write) 
   place.mutable_primary()->set_id(IdOfNoDocument(NameOfValue(place.primary().id())));
   OwnTransaction own(context, place);
   MonotonicTime give_up = context.NextDeadline();
-  std::vector<uint64_t> claims;
   for (bool is_in_doubt = false;;) {
-    std::optional<Counts> sent = co_await SendAlone(own.Begin(claims), write.statement);
+    co_await own.Begin(Claims::kAtFirstShard);
+    std::optional<Counts> sent = co_await SendAlone(own.inside(), write.statement);
     Counts counts = std::move(sent).value_or(rpc::ChunkMoving());
     if (!is_in_doubt && !write.inserts() && IsMiss(counts))
       counts = rpc::WriteConflict("the document has changed, perhaps by another attempt");
@@ -308,7 +309,6 @@ Task<Counts> ChangeWithEntries(const WriteContext& context, const Write& write) 
       counts = co_await own.Settle(place);
       if (!counts.ok() || counts->decision() == v1::RetryRecord::COMMITTED) co_return counts;
     }
-    claims = own.attempt().ClaimsForRepeat();
     if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) give_up = context.NextDeadline();
     if (!is_final) {
       const bool is_in_time = co_await own.Pause(give_up);
@@ -369,14 +369,13 @@ Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write
   }
   MonotonicTime give_up = context.NextDeadline();
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
-  std::vector<uint64_t> claims;
   // Otherwise the shard says that an earlier attempt has committed.
   while (!absl::IsAlreadyExists(refusal)) {
-    std::optional<Counts> counts = co_await SendAlone(own.Begin(claims), write.statement);
+    co_await own.Begin(Claims::kAtFirstShard);
+    std::optional<Counts> counts = co_await SendAlone(own.inside(), write.statement);
     if (counts->ok()) (*counts)->set_of_key_change(true);
     Counts outcome = co_await own.Commit(*counts);
     if (outcome.ok()) co_return outcome;
-    claims = own.attempt().ClaimsForRepeat();
     const absl::Status& error = outcome.status();
     if (rpc::ReasonOf(error) == v1::ErrorDetail::WRITE_CONFLICT) give_up = context.NextDeadline();
     const bool is_in_time = co_await own.Pause(give_up);

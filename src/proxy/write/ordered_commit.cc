@@ -152,7 +152,9 @@ Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::
   const bool inserts = writes[0]->inserts() && !expects_entries;
   OwnTransaction own(context, token);
   // Inserts read nothing, so they need no snapshot.
-  const WriteContext& inside = own.Begin({}, inserts ? token.time() : 0);
+  const uint64_t time = inserts ? token.time() : 0;
+  co_await own.Begin(OwnTransaction::Claims::kNowhere, time);
+  const WriteContext& inside = own.inside();
   AllCounts counts(writes.size());
   bool has_all = inserts && AddEntriesOfInserts(context, writes, &own.attempt());
   if (!inserts) has_all = co_await Evaluate(inside, writes, &counts);

@@ -5,7 +5,6 @@
 #include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/shard_write.h"
@@ -32,16 +31,24 @@ class OwnTransaction {
   // For a search: with clocks far apart, the time of the first shard could hide a match on another one.
   void AskShardsForTimes() { is_fresh_ = true; }
 
-  // Returns the context for the statements. `time`: as in Transaction::Options.
-  const WriteContext& Begin(std::vector<uint64_t> claims, uint64_t time = 0) {
-    has_claims_ = !claims.empty();
-    attempt_ = environment_.transactions->Unlisted(
-        {.id = place_.transaction(), .time = time, .claims = std::move(claims), .is_fresh = is_fresh_});
+  // Where an attempt claims the documents that the one before has lost. A search may begin at another shard than theirs.
+  enum class Claims { kNowhere, kAtFirstShard, kWhereLost };
+  // `time`: as in Transaction::Options.
+  Task<bool> Begin(Claims claims, uint64_t time = 0) {
+    Transaction::Options options{.id = place_.transaction(), .time = time};
+    if (claims != Claims::kNowhere && attempt_ != nullptr) attempt_->PassOnClaims(&options);
+    if (claims != Claims::kWhereLost) options.contested.reset();
+    options.is_fresh = is_fresh_ || options.contested;  // that shard then chooses the time
+    has_claims_ = !options.claims.empty();
+    attempt_ = environment_.transactions->Unlisted(std::move(options));
     attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
     attempt_->WithChanges([this](WriteSet& changes) { changes.SetWriter(inside_.collection->id, inside_.writer); });
     call_.Attach(attempt_->ForCall());
-    return inside_;
+    co_return co_await Callback<bool>(
+        [&](auto then) { attempt_->ClaimAtContested([then](const absl::Status&) { then(true); }); });
   }
+  // The context for the statements of the attempt.
+  const WriteContext& inside() const { return inside_; }
   // Returns the stored outcome. After an error, the attempt is over.
   Task<Counts> Commit(Counts counts) {
     call_.Attach(nullptr);
