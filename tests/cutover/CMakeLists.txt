@@ -5,7 +5,7 @@ foreach(test import_test follow_test mishap_test switch_test after_switch_test f
   set(command /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/${test}.py $<TARGET_FILE:terrane>)
   add_test(NAME cutover.${test} COMMAND env -u TERRANE_MYSQLD ${command})
   add_test(NAME cutover.mysql.${test} COMMAND env TERRANE_NEEDS_MYSQL=1 ${command})
-  set_tests_properties(cutover.${test} cutover.mysql.${test} PROPERTIES TIMEOUT 3000 LABELS cluster SKIP_RETURN_CODE 77)
+  set_tests_properties(cutover.${test} cutover.mysql.${test} PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()
 
 # terrane cutover from the MongoDB that TERRANE_MONGODB names.

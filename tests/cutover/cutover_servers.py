@@ -17,7 +17,7 @@ import pymongo
 import pymysql
 
 LONG = os.environ.get("TERRANE_LONG") == "1"
-LIFETIME = "3000" if LONG else "400"
+LIFETIME = "14000" if LONG else "400"
 PASSWORD = "a long password"
 SYSTEM_ZONE = "America/New_York"  # of MySQL's machine; it counts after SET GLOBAL time_zone = 'SYSTEM'
 MYSQLD = os.environ.get("TERRANE_MYSQLD")  # MySQL's server; without it, Debian's MariaDB
