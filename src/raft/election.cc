@@ -52,8 +52,11 @@ MonotonicTime Core::RandomTimeout() {
   uint64_t spread = static_cast<uint64_t>((options_.election_timeout_max - options_.election_timeout_min).count());
   MonotonicTime timeout =
       options_.election_timeout_min + MonotonicTime(static_cast<int64_t>(random_.Below(spread + 1)));
-  // Replicas that would be better leaders come first.
-  if (disk_.IsSlow() || !HasState()) timeout += options_.election_timeout_max;
+  // Replicas that would be better leaders come first. A leader serves only when it has applied its log.
+  const auto backlog = static_cast<int64_t>((commit_.value() - applied_.value()) / options_.promotion_lag);
+  timeout += disk_.IsSlow() || !HasState()
+                 ? options_.election_timeout_max
+                 : std::min(backlog * options_.heartbeat_interval, options_.election_timeout_max);
   return timeout * (1 << std::max(terms_without_leader_ - kTermsWithoutBackoff, 0));
 }
 

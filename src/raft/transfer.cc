@@ -30,7 +30,8 @@ const Progress* Core::BestSuccessor(const std::function<bool(const Progress&)>& 
   // Among equally up-to-date peers, prefer the next greater id, or the least one if there is no greater. So repeated
   // transfers reach every voter.
   const auto rank = [&](const Progress& peer) {
-    return std::tuple(is_slow(peer), log_.last().value() - peer.match.value(), peer.id < options_.id, peer.id);
+    const uint64_t backlog = (commit_.value() - std::min(peer.applied, commit_).value()) / options_.promotion_lag;
+    return std::tuple(is_slow(peer), backlog, log_.last().value() - peer.match.value(), peer.id < options_.id, peer.id);
   };
   const Progress* best = nullptr;
   for (const Progress& peer : Leader()->peers) {

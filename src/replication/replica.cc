@@ -128,6 +128,8 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
               {.loaded = std::bind_front(&Replica::OnLoaded, this),
                .damaged = std::bind_front(&Replica::OnLogDamaged, this)}) {
   outgoing_.Resume();
+  constexpr uint64_t kLongReplay = 1000;  // entries
+  if (core_.applied().value() + kLongReplay <= core_.last_index().value()) replay_end_ = core_.last_index();
   if (recovery.lacks_state) {
     const std::lock_guard lock(mutex_);
     LackStateLocked(*recovery.lacks_state);

@@ -300,9 +300,10 @@ class Replica : public ReplicatedLog, private PeerReceiver {
   std::atomic<uint32_t> state_level_;  // feature level of the state machine
   Position handed_to_apply_;           // the last entry given to the apply thread
 
-  bool cutting_ = false;           // under mutex_, like the next four
-  Position durable_;               // the state is durable at least up to here
-  uint64_t next_flush_bytes_ = 0;  // of LogWriter::bytes_begun
+  bool cutting_ = false;                // under mutex_, like the next five
+  Position durable_;                    // the state is durable at least up to here
+  uint64_t next_flush_bytes_ = 0;       // of LogWriter::bytes_begun
+  std::optional<Position> replay_end_;  // of a long replay after the start, until a flush has followed it
   MonotonicTime next_flush_{0};
   MonotonicTime next_cut_{0};
   std::atomic<bool> removing_damage_{false};

@@ -36,7 +36,10 @@ CutWish Replica::UsualCutLocked() const {
 }
 
 bool Replica::FlushIsDueLocked() const {
-  if (cutting_ || !core_.HasState() || writer_.file_bytes() < options_.keep_bytes) return false;
+  if (cutting_ || !core_.HasState()) return false;
+  // Otherwise each further crash would bring a longer replay.
+  if (replay_end_ && core_.applied() >= *replay_end_) return true;
+  if (writer_.file_bytes() < options_.keep_bytes) return false;
   if (writer_.bytes_begun() >= next_flush_bytes_) return true;
   // The log does not grow, but more of it could go: a member has caught up, or this replica has.
   if (Now() < next_flush_ || durable_ >= core_.applied()) return false;
@@ -59,6 +62,7 @@ void Replica::FlushIfDue() {
     if (closed_ || dead_ || !FlushIsDueLocked()) return;
     next_flush_bytes_ = writer_.bytes_begun() + options_.keep_bytes / 2;
     next_flush_ = Now() + kBetweenExtraFlushes;
+    if (replay_end_ <= core_.applied()) replay_end_.reset();
   }
   // To wait for the disk here would hold up all entries. When the log has grown a little more, it is cut at the position
   // that is durable by then.

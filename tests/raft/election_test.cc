@@ -75,6 +75,16 @@ TEST(ElectionTest, ElectionTimeoutsAreChosenRandomlyFromAFixedInterval) {
   EXPECT_GT(timeouts.size(), 30u);
 }
 
+TEST(ElectionTest, AFollowerThatHasMuchToApplyBeginsItsElectionAfterTheOthers) {
+  constexpr uint64_t kLast = 20'001;
+  for (const uint64_t applied : {uint64_t{1}, kLast - 900}) {
+    LoneCore follower(3, 2, std::vector<uint64_t>(kLast - 1, 2), applied);
+    for (int i = 0; i < 2; ++i) follower.Step(LoneCore::Append(2, 2, kLast, 2, {}, kLast));
+    EXPECT_EQ(follower.core->NextTick() - follower.now > Options().election_timeout_max, applied == 1);
+    EXPECT_LE(follower.core->NextTick() - follower.now, 2 * Options().election_timeout_max);
+  }
+}
+
 TEST(ElectionTest, APreVoteChangesNoTermAndNoVote) {
   LoneCore voter(3, 2, {2});
   voter.now += 400ms;
@@ -343,6 +353,18 @@ TEST(ElectionTest, TransfersWithoutATargetAmongEqualsReachEveryVoter) {
     }
     EXPECT_EQ(led.size(), voters);
   }
+}
+
+TEST(ElectionTest, ATransferWithoutATargetAvoidsAVoterThatHasMuchToApply) {
+  Group group(3);
+  group.Elect(1);
+  group.HoldApply(2);
+  for (uint64_t n = 0; n < Options().promotion_lag; ++n) group.Propose(1, "x");
+  group.Run(100ms);
+  ASSERT_EQ(group[1].TransferLeadership(ReplicaId(), group.now()), Refusal::kNone);
+  group.Collect(1);
+  group.Run(100ms);
+  EXPECT_TRUE(group[3].IsLeader());
 }
 
 TEST(ElectionTest, ALeaderKnowsWhoHasAnsweredItInItsTerm) {

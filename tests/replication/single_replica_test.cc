@@ -120,6 +120,20 @@ TEST_F(SingleReplicaTest, RestartAppliesNothingTwice) {
   EXPECT_EQ(StartCount(log_->Statistics().start_number), 2u);
 }
 
+TEST_F(SingleReplicaTest, DoesNotReplayALongLogAgainAfterTheNextCrash) {
+  constexpr size_t kEntries = 1100;
+  OpenAndLead();
+  for (size_t n = 0; n < kEntries; ++n) Propose("x");
+  log_.reset();
+  machine_.SetApplied(Position(1));
+  OpenAndLead();
+  Propose("y");
+  log_.reset();
+  std::mt19937_64 random(1);
+  for (int cuts = 0; cuts < 5; ++cuts) machine_.PowerCut(&random);
+  EXPECT_GE(machine_.Data().size(), kEntries);
+}
+
 TEST_F(SingleReplicaTest, T48_AProposalFromAnOlderTermIsRefused) {
   OpenAndLead();
   const Term old = log_->Leader().term;
