@@ -73,8 +73,9 @@ absl::StatusOr<std::unique_ptr<storage::OplogCursor>> OplogFromTime(const storag
   const Position start =
       std::max(Position(std::max<uint64_t>(next.value(), 1) - 1), std::min(next, view.FirstOplogPosition()));
   TERRANE_ASSIGN_OR_RETURN(auto cursor, view.Oplog(start));
-  // After the search, because the oplog may be trimmed at any moment.
-  TERRANE_RETURN_IF_ERROR(CheckOplogReaches(view, time));
+  // An older entry shows that nothing is missing. The oldest one must not be read then, because a trim may take it at any
+  // moment.
+  if (start == next) TERRANE_RETURN_IF_ERROR(CheckOplogReaches(view, time));
   return cursor;
 }
 

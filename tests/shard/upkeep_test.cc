@@ -7,6 +7,7 @@
 #include "shard/jobs/outcome_watch.h"
 #include "shard/jobs/retention.h"
 #include "shard/jobs/splitter.h"
+#include "shard/oplog_times.h"
 #include "shard_fixture.h"
 #include "support/await.h"
 #include "support/clocks.h"
@@ -393,6 +394,21 @@ TEST_F(UpkeepTest, OplogIsTrimmedUpToTheLeastPin) {
   Propose(end);
   ASSERT_TRUE(Insert(R"({"_id": 30, "k": "a"})", RouteTo(kCopy, Token(6))).ok());
   EXPECT_GT(host_->store().FirstOplogPosition(), pinned);
+}
+
+TEST_F(UpkeepTest, AReaderOfRecentChangesDoesNotNoticeATrim) {
+  for (int id = 0; id < 500; ++id) InsertMany(id, 1);
+  storage::Store& store = host_->store();
+  const Position last = store.AppliedPosition();
+  const auto view = store.View();
+  const uint64_t time = TimeOfEntry(*view->Oplog(last).value()).value();
+  auto trims = std::async(std::launch::async, [&] {
+    for (uint64_t keep = 2; keep < last.value() - 10; ++keep) EXPECT_TRUE(store.TrimOplog(Position(keep)).ok());
+  });
+  do {
+    ASSERT_EQ(OplogFromTime(*view, time).status(), absl::OkStatus());
+  } while (trims.wait_for(std::chrono::seconds(0)) != std::future_status::ready);
+  EXPECT_TRUE(absl::IsOutOfRange(OplogFromTime(*view, 1).status()));
 }
 
 // A thousand positions may be ten gigabytes.
