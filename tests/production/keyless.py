@@ -201,7 +201,7 @@ def writes_get_through_on_either_shard(site: Site) -> None:
     with ThreadPoolExecutor(5) as pool:
         writers = [pool.submit(disturb) for _ in range(4)]
         try:
-            wait_until(lambda: busy.find_one()["n"] > 0, "the first write")
+            wait_until(lambda: bool(busy.find_one()["n"]), "the first write")
             for key in -1, 2, -2, 3, -3:
                 assert pool.submit(busy.update_one, {"_id": 1}, {"$set": {"k": key}}).result(timeout=20).modified_count == 1
         finally:
