@@ -53,7 +53,7 @@ def reshards_under_traffic(cluster: Cluster) -> None:
     orders.create_index("customer")
     for first in range(0, DOCUMENTS, 10_000):
         orders.insert_many(order(number) for number in range(first, first + 10_000))
-    (chunk,) = cluster.chunks("shop.orders")
+    shard = cluster.chunks("shop.orders")[0]["chunk"]["shard"]
     cursor = orders.find({}, {"_id": 1})
     next(cursor)
     stop = threading.Event()
@@ -64,7 +64,7 @@ def reshards_under_traffic(cluster: Cluster) -> None:
             began = time.monotonic()
             sharded = pool.submit(client.admin.command, "shardCollection", "shop.orders", key={"customer": "hashed"})
             wait_until(lambda: resharding(cluster).get("stage") in ("COPYING", "CATCHING_UP"), "the copy has begun")
-            cluster.run("cluster", "restart", cluster.kill_leader(chunk["chunk"]["shard"]))
+            cluster.run("cluster", "restart", cluster.kill_leader(shard))
             cluster.run("settings", "reset", "test.pause_at")
             sharded.result()
             seconds_of_all, record = time.monotonic() - began, resharding(cluster)
