@@ -76,6 +76,11 @@ def hold_wherever_the_data_goes(site: Site) -> None:
     cluster.run("verify", USERS, "--repair")  # its sweep gives the entries the new shard keys
     plan = users.find({"mail": user(200)["mail"]}).explain()["queryPlanner"]["winningPlan"]
     assert len(plan["shards"]) == 1, plan
+    taken = json.dumps({"mail": user(200)["mail"]})
+    (searched,) = cluster.ask("explain", USERS, taken)["searched"]
+    assert searched["plan"]["why"] == "the global index mail_1 names the shard key", searched
+    assert "0 documents match. Searched 0 of" in cluster.run("explain", USERS, '{"mail": "nobody"}')
+    assert len(cluster.ask("explain", USERS, taken, "--hint", "$natural")["searched"]) > 1
 
     users.create_index("until", expireAfterSeconds=0)
     users.update_one({"mail": user(200)["mail"]}, {"$set": {"until": datetime.datetime(2000, 1, 1)}})

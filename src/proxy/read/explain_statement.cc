@@ -1,8 +1,10 @@
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
 #include "common/status.h"
+#include "proxy/global/entries.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/routed_call.h"
@@ -64,11 +66,19 @@ void ExplainStatement(StatementContext context, const v1::ExplainRequest& reques
 }
 
 // Visits the pieces one after the other. `request` lacks route, range and resume.
-Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, std::deque<WalkPiece> pieces,
+Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, FilterPlan keys,
                      v1::ExplainResponse* response) {
+  const std::optional<NamedValue> value =
+      request.hint().empty() ? ValueToLookUp(context, keys, v1::SearchOptions::default_instance(), request.read())
+                             : std::nullopt;
+  Lookup lookup;
+  if (value) {
+    TERRANE_CO_ASSIGN_OR_RETURN(lookup, co_await LookUp(context, *value, request.read()));
+  }
+  lookup.Narrow(&keys);
   const CallEnvironment* const calls = context.environment->calls;
   const CollectionId collection = context.collection->id;
-  pieces = FitToChunks(*calls->table->Get(), collection, std::move(pieces));
+  std::deque<WalkPiece> pieces = FitToChunks(*calls->table->Get(), collection, PiecesOf(keys));
   while (!pieces.empty()) {
     WalkPiece& piece = pieces.front();
     const auto call = std::make_shared<ShardCall<v1::ShardExplainRequest, v1::ShardExplainResponse>>(
@@ -87,6 +97,9 @@ Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, 
     v1::ExplainedChunk& chunk = *response->mutable_searched()->rbegin();
     chunk.set_shard(call->request.route().shard());
     AddPage(call->response.plan(), chunk.mutable_plan());
+    if (lookup.is_known)
+      chunk.mutable_plan()->set_why(
+          StrCat("the global index ", value->index->definition.name(), " names the shard key"));
     response->set_matches(response->matches() + call->response.plan().matches());
     if (call->response.done()) {
       pieces.pop_front();
@@ -124,7 +137,7 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
   page.set_hint(request.hint());
   *page.mutable_read() = request.read();
   page.set_now_ms(plan->now_ms);
-  WhenEnded(ExplainChunks(std::move(context), std::move(page), PiecesOf(*plan), response), std::move(done));
+  WhenEnded(ExplainChunks(std::move(context), std::move(page), *plan, response), std::move(done));
 }
 
 }  // namespace terrane::proxy
