@@ -162,6 +162,17 @@ TEST(TranslateUsersTest, AsksBeforeItWidensOrMergesALogin) {
   EXPECT_THAT(TranslateUsers(entries, Plan{}, "", {}).users, ElementsAre(is("ann@a"), is("ann@b")));
 }
 
+TEST(TranslateUsersTest, SaysWhyItLeavesOutARole) {
+  const Documents users = Bsons(R"({"db": "a", "user": "ann",
+      "roles": [{"role": "near", "db": "a"}, {"role": "__system", "db": "admin"}],
+      "credentials": {"SCRAM-SHA-256": {"iterationCount": 15000, "salt": "AQI=", "storedKey": "", "serverKey": ""}}})");
+  const Documents roles =
+      Bsons(R"({"db": "a", "role": "near", "privileges": [], "roles": [], "authenticationRestrictions": [{}]})");
+  const auto says = [](const char* text) { return ::testing::Field(&Finding::text, HasSubstr(text)); };
+  EXPECT_THAT(TranslateUsers(users, Plan{}, "", {}, roles).findings,
+              ElementsAre(says("authenticationRestrictions"), says("Terrane has no such role")));
+}
+
 TEST(ShadowCommandTest, TakesNothingThatServersSend) {
   for (const char* entry : {R"({"ns": "admin.$cmd", "command": {"replSetHeartbeat": "rs"}})",
                             R"({"ns": "local.oplog.rs", "command": {"find": "oplog.rs", "tailable": true}})",

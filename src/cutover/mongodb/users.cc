@@ -125,7 +125,12 @@ UserCopies TranslateUsers(const std::vector<std::string>& entries, const Plan& p
           ((target.has_databases && access::IsShardingRole(*known)) || TakeCustomRoles(*known, custom, &needed))) {
         *user.add_roles() = *known;
       } else {
-        lacks(part, "Terrane has no such role");
+        const bool is_custom = std::ranges::any_of(role_entries, [&](const std::string& one) {
+          return TextAt(one, "role") == role && TextAt(one, "db") == database;
+        });
+        lacks(part, is_custom
+                        ? "it, or a role that it includes, has authenticationRestrictions or rights that Terrane lacks"
+                        : "Terrane has no such role");
       }
     }
   }
