@@ -80,6 +80,20 @@ std::string WhyGiveUp(StageContext& context) {
              : context.SilenceOf(record.source());
 }
 
+// Only while the target is asked again and again. At other times a silence may be old news.
+void NameSilentShard(StageContext& context) {
+  const Observations& seen = context.seen;
+  const Stage stage = StageOf(context.record);
+  const bool polls = stage == Stage::kCopying || stage == Stage::kVerifying ||
+                     (stage == Stage::kCatchingUp && !seen.context.waits_in_fold);
+  if (!polls) return;
+  if (seen.target_silent) {
+    context.Wait(StrCat("shard ", context.record.target(), " does not answer; ", context.plan->waiting));
+  } else if (seen.source_silent) {
+    context.Wait(StrCat("no data comes from shard ", context.record.source(), "; ", context.plan->waiting));
+  }
+}
+
 }  // namespace
 
 std::string_view NameOf(StepKind kind) {
@@ -170,6 +184,7 @@ Plan NextStep(const v1::Migration& record, const Observations& seen) {
     return plan;
   }
   Dispatch(context);
+  NameSilentShard(context);
   return plan;
 }
 

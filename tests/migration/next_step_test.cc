@@ -424,6 +424,22 @@ TEST(NextStepTest, AbortsARefusedImportAlsoWhenOneReplicaOfTheSourceIsDead) {
   }
 }
 
+TEST(NextStepTest, NamesTheShardThatDoesNotAnswer) {
+  for (const Stage stage : {Stage::kCopying, Stage::kCatchingUp, Stage::kVerifying}) {
+    SCOPED_TRACE(NameOf(stage));
+    Conversation move;
+    move.Enter(stage);
+    move.AnswerImportFailed(absl::StatusCode::kUnavailable, "connection refused");
+    EXPECT_THAT(move.waiting(), ::testing::StartsWith("no data comes from shard s1; "));
+    move.Pass(1000);
+    move.Fail(StepKind::kImport, absl::UnavailableError("connection refused"));
+    EXPECT_THAT(move.waiting(), ::testing::StartsWith("shard s2 does not answer; "));
+    move.Pass(1000);
+    move.AnswerImport(false);
+    EXPECT_THAT(move.waiting(), ::testing::Not(::testing::HasSubstr("shard s")));
+  }
+}
+
 TEST(NextStepTest, T28_FencingIsNotEnteredWhenThePauseDoesNotFit) {
   Conversation move;
   move.Enter(Stage::kVerifying);
