@@ -106,6 +106,25 @@ TEST_F(ReshardTest, FindsTheOutcomeOfABatchThroughAProxyThatStartsAfterTheSwitch
   EXPECT_EQ(All(), before);
 }
 
+TEST_F(ReshardTest, RunsABatchWhenTheOldDocumentsGoWhileItLooksForAnEarlierOutcome) {
+  Begin(1);
+  Fill(10);
+  Reshard({"--shard-key", kByGroup});
+  ASSERT_TRUE(Reaches(v1::Resharding::KEEPING_OLD));
+  std::vector<v1::ApplyOperation> batch(1);
+  batch[0].set_collection(kItems);
+  batch[0].mutable_operation()->mutable_update()->set_filter(Item(5, 5));
+  batch[0].mutable_operation()->mutable_update()->set_update(Bson(R"({"$inc": {"n": 1}})"));
+  const auto patient = cluster_->NewClient({.deadline = std::chrono::seconds(60)});
+  ASSERT_TRUE(cluster_->processes().Kill("s1-a").ok());
+  auto applied = std::async(std::launch::async, [&] { return patient->Apply(batch, WithRetryId(1)); });
+  EXPECT_TRUE(Await([&] { return Run({"operations", "list"}).find("Apply") != std::string::npos; }));
+  Reshard({"--finish"});
+  ASSERT_TRUE(Await([&] { return cluster_->processes().StartProcess("s1-a").ok(); }));
+  ASSERT_EQ(applied.get().status(), absl::OkStatus());
+  EXPECT_EQ(client().Count(kItems, Item(5, 5, 1)).value(), 1);
+}
+
 TEST_F(ReshardTest, SwitchesWhenADocumentWithLargeRetryRecordsChangesItsNewKey) {
   Begin(1);
   Fill(1, {"--unsharded"}, /*padding=*/1'000'000);

@@ -97,6 +97,8 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     if (!former || former->SerializeAsString() == token_.SerializeAsString()) return Attempt({});
     SettleOutcome(environment_, call_, *former,
                   [self = shared_from_this()](const absl::StatusOr<v1::RetryRecord>& outcome) {
+                    // The old documents have just gone. A request that begins now would not ask either.
+                    if (rpc::ReasonOf(outcome.status()) == v1::ErrorDetail::OUTCOME_FORGOTTEN) return self->Attempt({});
                     if (!outcome.ok()) return self->done_(outcome.status());
                     outcome->decision() == v1::RetryRecord::COMMITTED ? self->Answer(*outcome, absl::OkStatus())
                                                                       : self->Attempt({});
