@@ -13,13 +13,18 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 
 option(TERRANE_TESTS "Define the targets of the tests, which need GoogleTest" ON)
 option(TERRANE_WERROR "Treat warnings as errors; for development" OFF)
+option(TERRANE_OPTIMIZE_LESS "Compile a release with -O1, except for its hot libraries; for CI" OFF)
 option(TERRANE_COVERAGE "Instrument for gcov" OFF)
 option(TERRANE_WHOLE_LIBRARIES "Compile each library as one unit: a first build takes a third of the time" OFF)
 set(TERRANE_EDITED_LIBRARIES "" CACHE STRING "Libraries that are compiled file by file all the same (./dev build)")
 set(TERRANE_SANITIZE "" CACHE STRING "Value for -fsanitize=, empty for none")
 
 # -g1 keeps line numbers in backtraces and half of the link time.
-set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+if(TERRANE_OPTIMIZE_LESS)
+  set(CMAKE_CXX_FLAGS_RELEASE "-O1 -g1")
+else()
+  set(CMAKE_CXX_FLAGS_RELEASE "-O2 -g1")
+endif()
 set(CMAKE_CXX_FLAGS_DEBUG "-O0 -g")
 set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1 -fno-omit-frame-pointer")
 

@@ -54,6 +54,9 @@ endfunction()
 # For the libraries whose code runs for each document of a search. These options save about a tenth of its time: a whole
 # library exceeds what gcc inlines in one unit, and a vector load waits for the two stores that have just written its halves.
 function(terrane_hot name)
+  if(TERRANE_OPTIMIZE_LESS)
+    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O2>)
+  endif()
   if(TERRANE_WHOLE_LIBRARIES AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
     target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize --param=inline-unit-growth=120
                                            --param=max-inline-insns-auto=30)
