@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/stream_collection.h"
 #include "document/builder.h"
 
 namespace terrane::tools {

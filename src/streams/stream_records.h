@@ -11,8 +11,6 @@
 
 namespace terrane::tools {
 
-inline constexpr char kStreamCollection[] = "terrane.streams";
-
 // Calls block. What they write is durable on return.
 class StreamRecords {
  public:

@@ -4,6 +4,7 @@
 
 #include "cutover/mongodb/copier.h"
 #include "cutover/mongodb/pace.h"
+#include "cutover/mongodb/schema_mirror.h"
 #include "cutover/mongodb/shadow/command.h"
 #include "cutover/mongodb/shadow/read.h"
 #include "cutover/mongodb/users.h"
@@ -59,6 +60,14 @@ TEST(PlanTest, CoversOnlyCollectionsOfApplications) {
     EXPECT_TRUE(plan.Covers(name)) << name;
   for (const char* name : {"blog.posts", "shop.metrics", "admin.x", "shop.system.views", "terrane_cutover.markers"})
     EXPECT_FALSE(plan.Covers(name)) << name;
+}
+
+TEST(PlanTest, DoesNotAdviseToDropThePositionsOfStreams) {
+  const Catalog terrane = {{"shop.notes", {.name = "shop.notes"}}, {"terrane.streams", {.name = "terrane.streams"}}};
+  const std::vector<Finding> findings = FindingsOfTerrane({}, terrane, {});
+  ASSERT_EQ(findings.size(), 2);
+  EXPECT_EQ(findings[0].remedy, R"(drop it there, or add "shop.notes" to "leave_out" in the plan)");
+  EXPECT_EQ(findings[1].remedy, R"(add "terrane.streams" to "leave_out" in the plan; `terrane stream` needs it)");
 }
 
 std::vector<std::string> Writes(std::string_view wanted, std::string_view stored, std::string_view shard_key = "{}") {

@@ -4,6 +4,7 @@
 
 #include "absl/strings/strip.h"
 #include "common/feature_level.h"
+#include "common/stream_collection.h"
 #include "cutover/reopen.h"
 #include "document/collection_kind.h"
 #include "document/shard_key.h"
@@ -17,6 +18,8 @@ int64_t FingerprintOfShardKey(const Schema& schema) {
 
 Finding InTheWay(const Schema& schema, std::string_view why) {
   Finding finding = Lack{schema.name, std::string(why)}.AsFinding();
+  if (schema.name == kStreamCollection)
+    return {finding.level, finding.text, finding.remedy + "; `terrane stream` needs it"};
   const std::string opening = StrCat("`terrane collection open ", schema.database(), "`, and ");
   finding.remedy = StrCat(schema.gate.closed() ? opening : "", "drop it there, or ", finding.remedy);
   return finding;
