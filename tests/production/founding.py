@@ -73,7 +73,7 @@ def hidden_cluster_stops_a_founder(site: Site) -> None:
     for writes in (False, True):
         promotions = promotions_in(nodes)
         for node in nodes[1:]:
-            node.process.send_signal(signal.SIGSTOP)
+            node.freeze()
         first.lose_disk()
         first.start()
         assert first.status()["cluster"] != cluster
@@ -86,7 +86,7 @@ def hidden_cluster_stops_a_founder(site: Site) -> None:
             await_return(first, nodes, promotions)
     assert first.process.wait(60) == 4 and "which has acknowledged writes" in first.log()
     for node in nodes[1:]:
-        node.process.send_signal(signal.SIGSTOP)
+        node.freeze()
     assert first.launch().process.wait(60) == 4
     for node in nodes[1:]:
         node.process.send_signal(signal.SIGCONT)

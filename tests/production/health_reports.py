@@ -59,7 +59,7 @@ def check_slow_disk(site: Site, nodes: list[Node], http: dict[Node, str]) -> Non
 def check_frozen_leader(nodes: list[Node]) -> None:
     frozen = leader_of(wait_until(nodes[0].status, "the cluster answers"), "", nodes)
     other = next(node for node in nodes if node is not frozen)
-    frozen.process.send_signal(signal.SIGSTOP)
+    frozen.freeze()
     await_problem(other, frozen.address, "It is missing in")
     status: Any = wait_until(other.status, "the cluster answers")
     silent_ms = next(one["silent_ms"] for one in status["nodes"] if one["address"] == frozen.address)

@@ -118,7 +118,7 @@ def frozen_nodes_and_lost_packets_cost_a_failover(site: Site) -> None:
     leader = leader_of("s1")
     follower = next(name for name in names if name != leader)
     reads = driver(site, nodes[leader], directConnection=True, readPreference="secondaryPreferred").shop.orders
-    nodes[follower].process.send_signal(signal.SIGSTOP)
+    nodes[follower].freeze()
     slow = [wait for wait in (_seconds(lambda: reads.find_one(0)) for _ in range(30)) if wait > 0.9]
     assert len(slow) < 5, slow
     nodes[follower].process.send_signal(signal.SIGCONT)

@@ -198,13 +198,16 @@ def stopping_node_ends_its_requests(site: Site) -> None:
     first = Node(site, "n1", "--stop-grace", "60s", "--http-listen", http).start()
     second = Node(site, "n2", "--join", first.address, "--shard", "s2").start()
     first.run("collection", "create", "shop.orders", "--chunks", "2")
+    assert "s2" in first.run("chunk", "list", "shop.orders")
     orders = driver(site, first).shop.orders
     orders.insert_many({"_id": number} for number in range(20))
     assert probe(http, "/ready") == (200, "ready\n")
-    second.process.send_signal(signal.SIGSTOP)
+    second.freeze()
     with concurrent.futures.ThreadPoolExecutor() as pool:
         running = pool.submit(orders.update_many, {}, {"$inc": {"n": 1}})  # no driver repeats this
-        wait_until(lambda: "update" in first.run("operations", "list", "--deadline", "1s"), "the request waits for the other shard")
+        wait_until(lambda: running.done() or "update" in first.run("operations", "list", "--deadline", "1s"),
+                   "the request waits for the other shard")
+        assert not running.done(), running.result().raw_result
         first.process.terminate()
         wait_until(lambda: probe(http, "/ready") == (503, "this process is stopping\n"), "the node is not ready")
         until = time.monotonic() + 2.5  # longer than the last steps of a stop take

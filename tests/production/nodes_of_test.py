@@ -1,7 +1,9 @@
 """Nodes of terrane serve, and an application that writes to them."""
 import concurrent.futures
 import json
+import os
 import shutil
+import signal
 import subprocess
 import threading
 from typing import Any
@@ -38,6 +40,10 @@ class Node:
     def kill(self) -> None:
         self.process.kill()
         self.process.wait()
+
+    def freeze(self) -> None:
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitpid(self.process.pid, os.WUNTRACED)  # its threads run on for a moment
 
     def lose_disk(self) -> None:
         self.kill()

@@ -1,7 +1,6 @@
 """Writes have one effect, as many copies as they ask for, and none by mistake."""
 import base64
 import concurrent.futures
-import os
 import signal
 import threading
 import time
@@ -30,13 +29,9 @@ def obeys_write_concerns(site: Site) -> None:
         with client.start_session() as session, session.start_transaction(write_concern=WriteConcern(**concern)):
             client.shop.orders.insert_one({"_id": name}, session=session)
 
-    def freeze(node: Any) -> None:
-        node.process.send_signal(signal.SIGSTOP)
-        os.waitpid(node.process.pid, os.WUNTRACED)  # its threads run on for a moment
-
     insert("all", w=3)
     insert("more than all", w=9)
-    freeze(nodes[2])
+    nodes[2].freeze()
     insert("two", w=2, wtimeout=5000)
     for write in (insert, commit):
         try:
@@ -44,7 +39,7 @@ def obeys_write_concerns(site: Site) -> None:
             raise AssertionError("three copies are acknowledged, and two exist")
         except WTimeoutError as error:
             assert "2 of the 3 voters" in str(error) and client.shop.orders.find_one(write.__name__)
-    freeze(nodes[1])
+    nodes[1].freeze()
     began = time.monotonic()
     expect_code(64, lambda: insert("no majority", w="majority", wtimeout=500))
     print(f"without a majority, the error came after {time.monotonic() - began:.1f} s")
