@@ -4,6 +4,7 @@ import getpass
 import os
 import select
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
@@ -28,6 +29,11 @@ def wait_for(condition: Callable[[], bool], what: str) -> None:
     while not condition():
         assert time.monotonic() < deadline, f"gave up waiting for {what}"
         time.sleep(0.02)
+
+
+def freeze(process: subprocess.Popen[bytes]) -> None:
+    process.send_signal(signal.SIGSTOP)
+    os.waitid(os.P_PID, process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)  # its threads run on for a moment
 
 
 class Mysql:

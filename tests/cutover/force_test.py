@@ -9,7 +9,7 @@ import unittest
 
 import pymongo
 from cutover_case import CutoverCase
-from cutover_servers import Relay, wait_for
+from cutover_servers import Relay, freeze, wait_for
 
 OWN = "CREATE TRIGGER own BEFORE INSERT ON t FOR EACH ROW SET NEW.note = 'by the trigger'"
 
@@ -73,11 +73,11 @@ class Force(CutoverCase):
         frozen, released = threading.Event(), threading.Event()
         self.cleanup.callback(released.set)
 
-        def freeze() -> None:
-            self.tool.send_signal(signal.SIGSTOP)
+        def hold() -> None:
+            freeze(self.tool)
             frozen.set()
             released.wait()
-        self.relay.action, self.relay.awaited = freeze, [b"DELETE FROM", b"COMMIT"]
+        self.relay.action, self.relay.awaited = hold, [b"DELETE FROM", b"COMMIT"]
         self.db.t.delete_one({"_id": 1})
         self.assertTrue(frozen.wait(60))
         self.assertIn("Terrane is closed", self.cutover("back", "--force", "--deadline", "60s"))

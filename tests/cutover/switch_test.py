@@ -18,7 +18,7 @@ import pymongo
 import pymysql
 from bson import Binary, Int64, ObjectId
 from cutover_case import CutoverCase
-from cutover_servers import LONG, MYSQLD, Relay, wait_for
+from cutover_servers import LONG, MYSQLD, Relay, freeze, wait_for
 
 CLOSED_IN_MYSQL, CLOSED_IN_TERRANE = 1644, 371
 GATE = b"gate of".hex().encode()
@@ -287,7 +287,7 @@ class Switch(CutoverCase):
         self.cleanup.callback(released.set)
 
         def hold() -> None:
-            self.tool.send_signal(signal.SIGSTOP)
+            freeze(self.tool)
             held.set()
             released.wait()
         relay.awaited, relay.action = [b"the late word"], hold

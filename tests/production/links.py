@@ -124,9 +124,9 @@ def frozen_nodes_and_lost_packets_cost_a_failover(site: Site) -> None:
     nodes[follower].process.send_signal(signal.SIGCONT)
 
     for shard in ("", "s1"):
-        frozen = nodes[leader := leader_of(shard)].process
-        check_all_but(leader, f"frozen leader of {shard or 'metadata'}", lambda: frozen.send_signal(signal.SIGSTOP))
-        frozen.send_signal(signal.SIGCONT)
+        frozen = nodes[leader := leader_of(shard)]
+        check_all_but(leader, f"frozen leader of {shard or 'metadata'}", frozen.freeze)
+        frozen.process.send_signal(signal.SIGCONT)
 
     leader = leader_of("")
     deaf = next(name for name in names if name != leader)

@@ -12,6 +12,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from case import MongodbCase
+from cutover_servers import freeze
 from rig import PATIENCE, wait_for
 from switches import BLOCK, COMMIT, Switches
 
@@ -97,11 +98,11 @@ class Force(MongodbCase):
         frozen, released = threading.Event(), threading.Event()
         self.addCleanup(released.set)
 
-        def freeze() -> None:
-            self.tool.send_signal(signal.SIGSTOP)
+        def hold() -> None:
+            freeze(self.tool)
             frozen.set()
             released.wait(PATIENCE if holds_command else 0)
-        self.relay.action, self.relay.awaited = freeze, [step]
+        self.relay.action, self.relay.awaited = hold, [step]
         cause()
         self.assertTrue(frozen.wait(PATIENCE))
         self.force()

@@ -10,6 +10,7 @@ import unittest
 from typing import Any
 
 from case import MongodbCase
+from cutover_servers import freeze
 from pymongo.errors import OperationFailure
 from rig import wait_for
 from switches import BLOCK, MARK, STEPS_OF_BACK, STEPS_OF_SWITCH, Switches
@@ -90,7 +91,7 @@ class Switch(MongodbCase):
         old = self.rig.tool
 
         def go_back_meanwhile() -> None:
-            old.send_signal(signal.SIGSTOP)
+            freeze(old)
             self.rig.cutover("back")
             self.rig.source.shop.orders.update_one({"_id": 1}, {"$set": {"by": "mongodb"}})
             old.send_signal(signal.SIGCONT)
