@@ -244,6 +244,20 @@ class Switch(CutoverCase):
         refusal = "could not create the triggers of root@localhost again" if MYSQLD else "`back` could not create it again"
         self.assertIn(refusal, self.cutover("switch", code=1))
 
+    def test_switches_with_rights_that_came_while_the_tool_ran(self) -> None:
+        self.follow_counts()
+        self.kill()
+        self.sql(f"REVOKE TRIGGER ON {self.name}.* FROM {self.user}", f"REVOKE PROCESS ON *.* FROM {self.user}")
+        self.start()
+        self.await_equal()
+        self.assertIn("TRIGGER", self.cutover("switch", code=1))
+        self.plan({"counts": {}})
+        self.cutover("switch")
+        self.assert_mysql_closed("DELETE FROM counts")
+        self.cutover("back")
+        self.await_equal()
+        self.assertIn("own", [row["Trigger"] for row in self.sql("SHOW TRIGGERS")])
+
     def test_gives_up_while_a_transaction_is_open(self) -> None:
         self.follow_counts()
         other = self.cleanup.enter_context(self.mysql.connect(self.name))

@@ -20,6 +20,7 @@ class MysqlLink final : public Link {
       : terrane_(terrane), mapping_(mapping), mysql_(std::move(mysql)), marker_(*mysql_, mapping) {}
 
   absl::Status Lock(int wait_seconds) {
+    TERRANE_ASSIGN_OR_RETURN(rights_at_login_, Rights::Read(*mysql_));
     TERRANE_RETURN_IF_ERROR(marker_.Lock(wait_seconds));
     TERRANE_ASSIGN_OR_RETURN(model_, LoadModel(*mysql_, mapping_, /*cascades=*/true));
     TERRANE_RETURN_IF_ERROR(RefuseFindings(kMysql, CheckLog(*mysql_, model_), Finding::Level::kBeforeRun));
@@ -77,6 +78,9 @@ class MysqlLink final : public Link {
   void HurryProblems() override { rounds_->HurryProblems(); }
 
   absl::Status PrepareSwitch() override {
+    // A connection lists new rights at once, but it keeps those of its login for the server and for its database.
+    TERRANE_ASSIGN_OR_RETURN(const Rights rights, Rights::Read(*mysql_));
+    if (rights != rights_at_login_) return Aborted("the rights of the user in MySQL have changed");
     TERRANE_RETURN_IF_ERROR(
         RefuseFindings(kMysql, CheckRights(*mysql_, model_, mapping_.source.database), Finding::Level::kBeforeSwitch));
     TERRANE_RETURN_IF_ERROR(gate_.CheckNoOtherGate());
@@ -174,6 +178,7 @@ class MysqlLink final : public Link {
   client::Client& terrane_;
   const relational::Mapping& mapping_;
   const std::unique_ptr<Connection> mysql_;
+  Rights rights_at_login_;
   Marker marker_;
   relational::Model model_;
   Gate gate_{*mysql_, marker_, model_};

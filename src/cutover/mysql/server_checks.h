@@ -21,6 +21,7 @@ struct Rights {
   bool Has(const std::string& right, const relational::TableName& table = {}) const;
   bool MayNameDefiner() const;
   std::string QuotedUser() const;
+  bool operator==(const Rights&) const = default;
 };
 
 // The global ones that matter here. Names and values are in lower case.
