@@ -6,10 +6,10 @@ namespace {
 
 class ModifyManyTest : public ProxyServerTest {
  protected:
-  // "a" to "z" with n = 0; half of them at each shard.
+  // 26 documents with n = 0. Each shard has 13, so its last page is not empty, and each step finds something.
   void SetUp() override {
-    std::vector<std::string> ids;
-    for (char c = 'a'; c <= 'z'; ++c) ids.push_back(std::string(1, c));
+    std::vector<std::string> ids = {"aa"};
+    for (char c = 'a'; c <= 'y'; ++c) ids.push_back(std::string(1, c));
     ASSERT_TRUE(Insert(ids).ok());
     // A page takes so long that a step ends before everything is done.
     a_.after_page = b_.after_page = [] { std::promise<void>().get_future().wait_for(20ms); };
