@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "common/cgroup_limits.h"
 #include "common/process.h"
 
 namespace terrane {

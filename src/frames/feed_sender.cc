@@ -5,6 +5,7 @@
 #include <array>
 #include <utility>
 
+#include "common/endpoint.h"
 #include "common/status.h"
 #include "frames/sockets.h"
 

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "query/step.h"
+
 namespace terrane::query {
 namespace {
 

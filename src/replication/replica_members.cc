@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/logging.h"
+#include "common/start_number.h"
 #include "common/status.h"
 #include "replication/lone_start.h"
 #include "replication/replica.h"

@@ -3,7 +3,7 @@
 # A failure does not stop the later runs. The last lines give the result of each.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-readonly PARTS=(slow sanitizers planted seeds forms soak debian arm64 lint)
+readonly PARTS=(slow sanitizers planted seeds forms soak debian arm64 lint files)
 (($#)) || set -- "${PARTS[@]}"
 for part in "$@"; do
   [[ " ${PARTS[*]} " == *" $part "* ]] || { echo "--long has no part $part; it has ${PARTS[*]}" >&2; exit 2; }
@@ -55,6 +55,10 @@ for part in "$@"; do
       run ./dev soak --builds 200
       ;;
     lint) run ./dev lint --all ;;
+    files)
+      run ./dev build all
+      run tests/build/compile_each_file.py build/release
+      ;;
     arm64)
       run ./dev build
       run tests/build/arm64.sh build/release/bin build/arm64

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "common/status.h"
+#include "routing/resume_key.h"
 #include "rpc/retry_id_lifetime.h"
 
 namespace terrane::proxy {

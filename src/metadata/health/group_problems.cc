@@ -6,6 +6,7 @@
 #include <future>
 #include <map>
 
+#include "common/strings.h"
 #include "health/ask_members.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"

@@ -7,6 +7,7 @@
 #include "balancer/policy.h"
 #include "common/endpoint.h"
 #include "common/region_names.h"
+#include "common/strings.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"

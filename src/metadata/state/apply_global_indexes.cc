@@ -1,6 +1,7 @@
 // The stages of global indexes, and their hidden collections. catalog/global_index_loop.h proposes them.
 #include <algorithm>
 
+#include "common/hybrid_clock.h"
 #include "document/builder.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"

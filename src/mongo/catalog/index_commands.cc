@@ -1,6 +1,7 @@
 // createIndexes, listIndexes and dropIndexes. MongoDB has no failed indexes, so drivers do not see them.
 #include <algorithm>
 
+#include "common/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/index/index_key.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/strings.h"
 #include "proxy/read/plan_collector.h"
 
 namespace terrane::mongo {

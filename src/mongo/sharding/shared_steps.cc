@@ -1,5 +1,6 @@
 #include "mongo/sharding/shared_steps.h"
 
+#include "common/feature_level.h"
 #include "mongo/admin.h"
 #include "mongo/catalog/collection_kinds.h"
 #include "terrane/v1/placement.pb.h"

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/status.h"
 #include "rpc/status.h"
 
 namespace terrane::shard {

@@ -4,6 +4,7 @@
 
 #include "common/feature_level.h"
 #include "common/status.h"
+#include "document/limits.h"
 #include "document/validate.h"
 #include "routing/statement_keys.h"
 #include "rpc/status.h"

@@ -1,5 +1,7 @@
 #include "cutover/mongodb/shadow/traffic.h"
 
+#include "common/status.h"
+#include "common/strings.h"
 #include "cutover/mongodb/shadow/fields.h"
 #include "document/extended_json.h"
 #include "formats/decompression.h"
