@@ -81,7 +81,10 @@ class ProxyServerTest : public ::testing::Test {
     request.set_collection("shop.orders");
     for (const std::string& id : ids) request.add_documents(Builder().Append("_id", id).Append("n", 0).Finish());
     v1::InsertResponse ignored;
-    return rpc::FromGrpc(stub_->Insert(Context().get(), request, response == nullptr ? &ignored : response));
+    absl::Status status =
+        rpc::FromGrpc(stub_->Insert(Context().get(), request, response == nullptr ? &ignored : response));
+    if (!status.ok()) GTEST_LOG_(INFO) << "the insert has failed: " << status;  // most callers check only ok()
+    return status;
   }
   v1::FindRequest FindRequest(const std::string& filter = "") {
     v1::FindRequest request;
