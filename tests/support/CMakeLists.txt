@@ -12,6 +12,10 @@ terrane_test_library(support_faults OPTIMIZED DEPS common
                      SOURCES fault_network.cc fault_pipe.cc fault_proxy.cc history.cc isolation.cc linearizability.cc
                              linearizability_search.cc linearizability_translate.cc)
 
+# An object library, because no test names its function.
+add_library(support_steady_connects OBJECT steady_connects.cc)
+target_link_libraries(support_steady_connects PUBLIC absl::base absl::synchronization)
+
 # A private CA.
 terrane_test_library(support_certificates SOURCES certificates.cc DEPS common OpenSSL::Crypto)
 
