@@ -7,6 +7,7 @@
 #include "flows.h"
 #include "query/field_path.h"
 #include "query/needs.h"
+#include "query/step.h"
 
 namespace terrane::query {
 namespace {

@@ -1,5 +1,7 @@
 #include "metadata/server/server.h"
 
+#include <grpcpp/impl/service_type.h>
+
 #include <thread>
 
 #include "common/certificate_setting.h"

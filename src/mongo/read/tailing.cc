@@ -2,6 +2,7 @@
 
 #include <deque>
 
+#include "document/expression/expression.h"
 #include "document/limits.h"
 #include "mongo/admin.h"
 #include "mongo/server/system_collections.h"

@@ -1,6 +1,7 @@
 #include "tools/commands/cli_cutover_force.h"
 
 #include "absl/time/time.h"
+#include "common/process.h"
 #include "cutover/mongodb/mongodb_source.h"
 #include "cutover/mysql/mysql_fence.h"
 #include "cutover/mysql/mysql_source.h"

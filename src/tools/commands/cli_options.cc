@@ -3,6 +3,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
 #include "client/collection_options.h"
+#include "common/process.h"
 #include "common/units.h"
 #include "document/collection_kind.h"
 #include "document/extended_json.h"

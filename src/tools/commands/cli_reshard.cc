@@ -1,6 +1,7 @@
 // terrane collection reshard, and unshard
 #include <thread>
 
+#include "common/process.h"
 #include "common/progress.h"
 #include "common/units.h"
 #include "document/shard_key_text.h"

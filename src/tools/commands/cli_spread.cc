@@ -4,6 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "common/polling.h"
 #include "common/process.h"
+#include "terrane/v1/placement.pb.h"
 #include "tools/cli_command.h"
 #include "tools/json.h"
 #include "tools/query_text.h"
