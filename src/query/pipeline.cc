@@ -219,6 +219,13 @@ absl::StatusOr<Pipeline> Pipeline::WithCollation(document::Collation collation) 
   return Pipeline(std::move(steps), now_ms_, collation);
 }
 
+absl::Status Pipeline::CheckCollation(document::Collation collation) const {
+  for (const Step& step : *steps_) {
+    if (step.check_collation) TERRANE_RETURN_IF_ERROR(Annotate(step.check_collation(collation), step.label));
+  }
+  return absl::OkStatus();
+}
+
 const document::Filter* Pipeline::ranked_filter() const {
   for (const Step& step : *steps_) {
     if (step.As<document::Filter>() == nullptr || IsRankedMatch(step)) return step.As<document::Filter>();

@@ -72,6 +72,8 @@ class Pipeline {
   static std::string PinCollations(std::string bson, uint32_t icu);
   // The same pipeline with a collation, unless it has one already.
   absl::StatusOr<Pipeline> WithCollation(document::Collation collation) const;
+  // kInvalidArgument: a stage is wrong under this collation. A pipeline may get its collation only after Parse.
+  absl::Status CheckCollation(document::Collation collation) const;
   document::Collation collation() const { return collation_; }
   // The filter with $text or $near among its first stages; null: there is none. Only a shard can decide it.
   const document::Filter* ranked_filter() const;

@@ -1,5 +1,6 @@
 #include "query/short_forms.h"
 
+#include <algorithm>
 #include <iterator>
 #include <optional>
 #include <utility>
@@ -78,21 +79,37 @@ absl::StatusOr<Value> BucketConstant(std::string_view option, ValueView spec) {
   return Value(*parsed->constant());
 }
 
+absl::Status WrongBoundary(Flaw flaw, size_t index) {
+  return Mistaken({flaw, "boundaries"}, "boundaries must have one type, and ascend; element ", index, " does not");
+}
+
 absl::StatusOr<std::vector<Value>> ParseBoundaries(std::string_view array) {
   constexpr size_t kMostBoundaries = 10'000;
   std::vector<Value> bounds;
   for (const Field& element : Fields(array)) {
     if (bounds.size() == kMostBoundaries) return InvalidArgument("has more than ", kMostBoundaries, " boundaries");
     TERRANE_ASSIGN_OR_RETURN(Value bound, BucketConstant("boundaries", element.value));
-    if (!bounds.empty() &&
-        (TypeRank(bound.type()) != TypeRank(bounds.back().type()) || Compare(bounds.back(), bound) >= 0))
-      return Mistaken(
-          {TypeRank(bound.type()) == TypeRank(bounds.back().type()) ? Flaw::kValue : Flaw::kConflict, "boundaries"},
-          "boundaries must have one type, and ascend; element ", element.name, " does not");
+    if (!bounds.empty() && TypeRank(bound.type()) != TypeRank(bounds.back().type()))
+      return WrongBoundary(Flaw::kConflict, bounds.size());
     bounds.push_back(std::move(bound));
   }
   if (bounds.size() < 2) return Mistaken({Flaw::kCount, "boundaries"}, "needs at least two boundaries");
   return bounds;
+}
+
+absl::Status CheckOrderOfBuckets(const std::vector<Value>& bounds, const std::optional<Value>& other,
+                                 document::Collation collation) {
+  for (size_t i = 1; i < bounds.size(); ++i) {
+    if (collation.Compare(bounds[i - 1], bounds[i]) >= 0) return WrongBoundary(Flaw::kValue, i);
+  }
+  const auto is_inside = [&](document::Collation by) {
+    return other && by.Compare(*other, bounds.front()) >= 0 && by.Compare(*other, bounds.back()) < 0;
+  };
+  if (!is_inside(collation)) return absl::OkStatus();
+  // Version 0.1 accepts a default whose bytes lie outside. That is harmless, unless it equals the _id of a bucket.
+  const auto is_default = [&](const Value& bound) { return collation.Compare(*other, bound) == 0; };
+  if (!is_inside(document::Collation()) && std::ranges::none_of(bounds, is_default)) return absl::OkStatus();
+  return Mistaken({Flaw::kValue, "default"}, "default must be less than the first boundary, or not less than the last");
 }
 
 Builder LiteralOf(ValueView value) {
@@ -124,18 +141,25 @@ absl::StatusOr<WrittenStages> LongBucket(ValueView operand) {
                              .Append("case", Builder().Append("$and", inside))
                              .Append("then", LowerBound(bounds, 0, bounds.size() - 1));
   Builder choice = Builder().Append("branches", ArrayBuilder().Add(branch));
+  std::optional<Value> other;
   if (const std::optional<ValueView> spec = options.Any("default")) {
-    TERRANE_ASSIGN_OR_RETURN(const Value other, BucketConstant("default", *spec));
-    if (Compare(other, bounds.front()) >= 0 && Compare(other, bounds.back()) < 0)
-      return Mistaken({Flaw::kValue, "default"},
-                      "default must be less than the first boundary, or not less than the last");
-    choice.Append("default", LiteralOf(other));
+    TERRANE_ASSIGN_OR_RETURN(const Value constant, BucketConstant("default", *spec));
+    choice.Append("default", LiteralOf(constant));
+    other = constant;
+  }
+  std::function<absl::Status(document::Collation)> check;
+  if (document::Collation::MayHaveText(bounds.front())) {
+    check = [bounds, other](document::Collation collation) {
+      return MadeIn("$bucket", CheckOrderOfBuckets(bounds, other, collation));
+    };
+  } else {
+    TERRANE_RETURN_IF_ERROR(CheckOrderOfBuckets(bounds, other, document::Collation()));
   }
   const Builder let = Builder()
                           .Append("vars", Builder().Append("value", *options.Any("groupBy")))
                           .Append("in", Builder().Append("$switch", choice));
   TERRANE_ASSIGN_OR_RETURN(Value group, GroupOfBuckets(ObjectOf(Builder().Append("$let", let)), &options));
-  return WrittenStages{{"$group", std::move(group)}, {"$sort", ObjectOf(Builder().Append("_id", 1))}};
+  return WrittenStages{{"$group", std::move(group), std::move(check)}, {"$sort", ObjectOf(Builder().Append("_id", 1))}};
 }
 
 // The option partitionBy of $setWindowFields.

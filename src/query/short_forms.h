@@ -2,10 +2,12 @@
 // long form, so those of older versions can run their part too.
 #pragma once
 
+#include <functional>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/value.h"
 #include "query/options.h"
 
@@ -14,6 +16,7 @@ namespace terrane::query {
 struct WrittenStage {
   std::string_view name;
   document::Value operand;
+  std::function<absl::Status(document::Collation)> check_collation{};  // as in Step
 };
 
 // Any other stage is its own long form. kInvalidArgument says what the stage needs.

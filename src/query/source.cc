@@ -141,7 +141,8 @@ std::unique_ptr<Source> SourceOf(std::vector<std::string_view> documents) {
 
 std::unique_ptr<Source> PipeThrough(const Pipeline& pipeline, std::unique_ptr<Source> input, FlowState* state) {
   absl::StatusOr<Pipeline> collated = pipeline.WithCollation(state->run.collation());
-  if (!collated.ok()) return std::make_unique<FailedSource>(collated.status());
+  const absl::Status status = collated.ok() ? collated->CheckCollation(state->run.collation()) : collated.status();
+  if (!status.ok()) return std::make_unique<FailedSource>(status);
   return std::make_unique<PipelineSource>(*std::move(collated), std::move(input), state);
 }
 

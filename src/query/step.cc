@@ -233,6 +233,7 @@ absl::Status ParseStage(int64_t number, ValueView stage, int64_t now_ms, std::ve
   if (!parts.ok()) return Annotate(MadeIn(only.name, parts.status()), label);
   for (const WrittenStage& part : *parts) {
     TERRANE_ASSIGN_OR_RETURN(Step step, Step::Parse(label, part.name, part.operand, now_ms));
+    step.check_collation = part.check_collation;
     if (const StagePlan* plan = step.stage(); plan != nullptr && !plan->input_order.parts().empty()) {
       const Value order(Type::kDocument, plan->input_order.ToBson());
       TERRANE_ASSIGN_OR_RETURN(steps->emplace_back(), Step::Parse(label, "$sort", order, now_ms));

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -11,6 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/collation.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection/field_set.h"
@@ -82,6 +84,8 @@ struct Step {
   std::optional<int64_t> needed;
   // For $lookup: the next step takes its array apart, so a document may come several times, each with a part of it.
   bool is_unwound = false;
+  // For $bucket with texts, whose order is not known while it is parsed. Null: the step suits any collation.
+  std::function<absl::Status(document::Collation)> check_collation{};
 
   template <typename T>
   const T* As() const {

@@ -52,6 +52,10 @@ absl::Status CompleteView(const v1::Collection& present, v1::CollectionOptions* 
   TERRANE_ASSIGN_OR_RETURN(const query::Pipeline pipeline, query::Pipeline::Parse(bound, /*now_ms=*/1));
   if (pipeline.output() != nullptr || query::Pipeline::NamesCollation(stages))
     return Invalid(ErrorKind::kNotForViews, "the pipeline of a view cannot have $out, $merge or $collation");
+  TERRANE_ASSIGN_OR_RETURN(
+      const document::Collation collation,
+      document::Collation::FromBson(options->has_collation() ? options->collation() : present.options().collation()));
+  TERRANE_RETURN_IF_ERROR(pipeline.CheckCollation(collation));
   options->add_reads(options->view_on());
   for (std::string& name : pipeline.OtherCollections()) options->add_reads(std::move(name));
   return absl::OkStatus();
