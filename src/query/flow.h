@@ -57,7 +57,7 @@ absl::Status NoOrder();
 
 // The results of a pipeline over another collection or view.
 struct View {
-  std::string source;
+  std::string source;  // as FlowHost::Read names it
   Pipeline pipeline;
 };
 

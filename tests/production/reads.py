@@ -109,6 +109,8 @@ def follows_hints_like_mongodb(site: Site) -> None:
         shop.orders.create_index([("b", 1), ("a", -1)], name="both")
         shop.orders.create_index("rare", sparse=True)
         shop.orders.create_index([("a", -1)], name="partial", partialFilterExpression={"b": 1})
+        shop.create_collection("inner", viewOn="orders", pipeline=[])
+        shop.create_collection("outer", viewOn="inner", pipeline=[{"$unset": "rare"}])
 
     def commands(match: Any) -> list[Any]:
         find, aggregate = {"find": "orders", "filter": match}, {"aggregate": "orders", "cursor": {}}
@@ -126,6 +128,13 @@ def follows_hints_like_mongodb(site: Site) -> None:
     different = []
     for hint, match in itertools.product(hints, ({}, {"a": {"$gt": 30}}, {"b": {"$in": [1, 2]}}, {"_id": 7})):
         for command in commands(match if hint else {}):
+            if (found := answer(ours, command, hint=hint)) != (expected := answer(theirs, command, hint=hint)):
+                different.append(f"{command} with {hint}: {found!s:.100} instead of {expected!s:.100}")
+    # The hint is for the source of a view, but not for other reads of that collection.
+    joins = [{"$limit": 9}, {"$lookup": {"from": "orders", "localField": "b", "foreignField": "_id", "as": "found"}},
+             {"$unionWith": {"coll": "inner", "pipeline": [{"$count": "n"}]}}]
+    for hint, view in itertools.product(("a_1", "both", "rare_1", "partial"), ("inner", "outer")):
+        for command in {"find": view}, {"aggregate": view, "pipeline": joins, "cursor": {}}:
             if (found := answer(ours, command, hint=hint)) != (expected := answer(theirs, command, hint=hint)):
                 different.append(f"{command} with {hint}: {found!s:.100} instead of {expected!s:.100}")
     assert not different, "\n".join(different)

@@ -96,19 +96,22 @@ std::unique_ptr<query::Source> PipelineReads::ReadSorted(const std::string& coll
 
 absl::StatusOr<std::optional<query::View>> PipelineReads::ViewOf(const std::string& collection,
                                                                  const query::Pipeline& reader) {
-  if (collection.empty() && !context_.statement.collection->is_view()) return std::nullopt;
+  if (IsOfStatement(collection) && !context_.statement.collection->is_view()) return std::nullopt;
   if (views_ == nullptr) views_ = context_.statement.environment->calls->table->Get();
   const routing::CollectionRoutes* const routes = views_->FindCollection(FullName(collection));
   if (routes == nullptr || routes->options == nullptr || !routes->options->has_view_on()) return std::nullopt;
   const v1::CollectionOptions& view = *routes->options;
   if (view.collation() != reader.collation().ToBson())
     return Invalid(ErrorKind::kNotForViews, "a query must have the collation of the view ", routes->name);
-  if (collection == source_) source_ = view.view_on();
   const frames::Call* const caller = context_.statement.caller;
   const std::string stages =
       access::WithUserRoles(view.pipeline(), caller == nullptr ? nullptr : caller->user_roles().get());
   TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::Parse(stages, reader.now_ms()));
-  return query::View{view.view_on(), std::move(pipeline)};
+  if (!collection.empty()) return query::View{view.view_on(), std::move(pipeline)};
+  // The empty name passes on to the source. So a hint does not reach a $lookup in the same collection.
+  source_ = view.view_on();
+  known_.erase(collection);
+  return query::View{collection, std::move(pipeline)};
 }
 
 bool PipelineReads::HasHintedOrder(const std::string& collection) const {
@@ -118,7 +121,7 @@ bool PipelineReads::HasHintedOrder(const std::string& collection) const {
 std::string PipelineReads::PreferredOrder(const std::string& collection, const query::SortedRead& read) const {
   const OpenCollection* const own = context_.statement.collection.get();
   // A $merge into its own collection would meet the changed documents again.
-  if (!collection.empty() || writes_ || !context_.search.in_index_order() || own == nullptr ||
+  if (!IsOfStatement(collection) || writes_ || !context_.search.in_index_order() || own == nullptr ||
       own->definitions == nullptr)
     return "";
   // The read reports a wrong filter.
@@ -127,7 +130,7 @@ std::string PipelineReads::PreferredOrder(const std::string& collection, const q
 }
 
 void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {
-  if (collection == source_ && context_.statement.plans != nullptr)
+  if (collection.empty() && context_.statement.plans != nullptr)
     context_.statement.plans->SetMergeStages(merge.StepNames());
 }
 
@@ -147,7 +150,8 @@ void PipelineReads::Continue() {
 }
 
 std::string PipelineReads::FullName(const std::string& collection) const {
-  return collection.empty() ? context_.collection : StrCat(access::DatabaseIn(context_.collection), ".", collection);
+  if (IsOfStatement(collection)) return context_.collection;
+  return StrCat(access::DatabaseIn(context_.collection), ".", collection.empty() ? source_ : collection);
 }
 
 void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
@@ -211,7 +215,7 @@ void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
 
 // Hints and explain are about the pipeline's own collection.
 v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const {
-  v1::SearchOptions options = collection == source_ ? context_.search : v1::SearchOptions();
+  v1::SearchOptions options = collection.empty() ? context_.search : v1::SearchOptions();
   if (!source_.empty()) options.clear_distinct();
   options.set_of_driver(context_.search.of_driver());
   options.set_in_index_order(context_.search.in_index_order());
@@ -231,7 +235,8 @@ absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Readin
   request.set_pipeline(reading->part.ToBson());
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
-  if (!reading->collection.empty() || !ignores_order_of_fields_) request.mutable_search()->clear_in_index_order();
+  if (!IsOfStatement(reading->collection) || !ignores_order_of_fields_)
+    request.mutable_search()->clear_in_index_order();
   const auto note_work = [plans = statement.plans, examined = examined_](v1::ShardAggregateResponse& page) {
     *examined += page.work().keys() + page.work().documents();
     if (plans != nullptr) plans->Add(page.plans());
@@ -307,7 +312,7 @@ void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::S
     known_.erase(reading->collection);
     return Request(reading);
   }
-  const bool is_own = reading->collection.empty();
+  const bool is_own = IsOfStatement(reading->collection);
   const auto known = known_.find(reading->collection);
   const bool has_answered = known != known_.end() && known->second.has_answered;
   if (!is_own && IsNoSuchCollection(status) && !has_answered && !std::exchange(reading->is_reopened, true)) {

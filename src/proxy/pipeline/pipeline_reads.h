@@ -42,6 +42,8 @@ class PipelineReads final : public query::FlowHost {
     bool has_answered = false;
   };
 
+  // Whether a name of Read means the collection that the request has named, and not the source of a view.
+  bool IsOfStatement(const std::string& collection) const { return collection.empty() && source_.empty(); }
   std::string FullName(const std::string& collection) const;
   void Request(const std::shared_ptr<Reading>& reading);
   void Open(const std::shared_ptr<Reading>& reading);
