@@ -30,8 +30,6 @@ class CompiledRegex {
   static absl::StatusOr<std::shared_ptr<const CompiledRegex>> Of(std::string_view pattern, std::string_view options);
   CompiledRegex(std::string_view pattern, std::string_view options) : pattern_(pattern), options_(options) {}
 
-  // Whether it has only what TranslateRegex knows.
-  bool is_plain() const { return translated_.has_value(); }
   bool may_give_up() const { return backtracking_ != nullptr; }
 
   // As in MongoDB, nothing matches a text that is not UTF-8.

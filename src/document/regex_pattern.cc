@@ -67,29 +67,6 @@ bool IsOctal(char c) {
   return c >= '0' && c <= '7';
 }
 
-// Replaces \Q..\E by single backslashes.
-std::string Unquote(std::string_view pattern) {
-  std::string out;
-  for (bool quoted = false; !pattern.empty();) {
-    size_t size = 1;
-    if (pattern.starts_with("\\E")) {  // has no meaning outside a quotation
-      quoted = false;
-      size = 2;
-    } else if (quoted) {
-      if (static_cast<unsigned char>(pattern[0]) < 0x80 && !IsDigit(pattern[0]) && !IsLetter(pattern[0])) out += '\\';
-      out += pattern[0];
-    } else if (pattern.starts_with("\\Q")) {
-      quoted = true;
-      size = 2;
-    } else {
-      if (pattern[0] == '\\') size = std::min<size_t>(2, pattern.size());
-      out += pattern.substr(0, size);
-    }
-    pattern.remove_prefix(size);
-  }
-  return out;
-}
-
 template <typename... Args>
 absl::Status NotSupported(Args&&... what) {
   return InvalidArgument(std::forward<Args>(what)..., " is not supported");
@@ -635,6 +612,28 @@ class Translator {
 };
 
 }  // namespace
+
+std::string Unquote(std::string_view pattern) {
+  std::string out;
+  for (bool quoted = false; !pattern.empty();) {
+    size_t size = 1;
+    if (pattern.starts_with("\\E")) {  // has no meaning outside a quotation
+      quoted = false;
+      size = 2;
+    } else if (quoted) {
+      if (static_cast<unsigned char>(pattern[0]) < 0x80 && !IsDigit(pattern[0]) && !IsLetter(pattern[0])) out += '\\';
+      out += pattern[0];
+    } else if (pattern.starts_with("\\Q")) {
+      quoted = true;
+      size = 2;
+    } else {
+      if (pattern[0] == '\\') size = std::min<size_t>(2, pattern.size());
+      out += pattern.substr(0, size);
+    }
+    pattern.remove_prefix(size);
+  }
+  return out;
+}
 
 absl::StatusOr<RegexPattern> TranslateRegex(std::string_view pattern, std::string_view options) {
   return Translator(pattern).Run(options);

@@ -32,6 +32,9 @@ struct RegexPattern {
 // `options` can contain i, m, s, u and x. An error names what is not supported; the caller adds field and pattern.
 absl::StatusOr<RegexPattern> TranslateRegex(std::string_view pattern, std::string_view options);
 
+// The same pattern with single backslashes in the place of \Q..\E.
+std::string Unquote(std::string_view pattern);
+
 // "/a+/", for messages. A long pattern is cut.
 std::string QuotedRegex(std::string_view pattern);
 

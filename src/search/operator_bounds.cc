@@ -32,7 +32,7 @@ Condition Tested(const FilterNode& node, Intervals values) {
 // A regular expression also matches a stored one that equals it.
 Intervals RegexValues(const FilterNode& regex, document::Collation collation) {
   std::string prefix = ValuesOfType(Type::kString).min;
-  if (collation.is_simple() && regex.regex->is_plain()) prefix += document::LiteralPrefix(regex.values[0]);
+  if (collation.is_simple()) prefix += document::LiteralPrefix(regex.values[0]);
   return {{prefix, document::PrefixEnd(prefix).value_or("")}, ValuesOfType(Type::kRegex)};
 }
 

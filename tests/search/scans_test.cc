@@ -86,6 +86,20 @@ TEST(ScansTest, ServesConditionsThatOtherOperatorsImply) {
            {R"({"a.b": {"$regex": "^a\\.b"}})", R"({"a": {"b": "a.b"}})", true},
            {R"({"a.b": {"$regex": "^a\\.b"}})", R"({"a": {"b": "axb"}})", false},
            {R"({"a.b": {"$regex": "^a\\d"}})", R"({"a": {"b": "a1"}})", true},
+           {R"({"a.b": {"$regex": "^ab", "$options": "u"}})", R"({"a": {"b": "abz"}})", true},
+           {R"({"a.b": {"$regex": "^ab", "$options": "su"}})", R"({"a": {"b": "ac"}})", false},
+           {R"({"a.b": {"$regex": "\\Aab"}})", R"({"a": {"b": "abz"}})", true},
+           {R"({"a.b": {"$regex": "\\Aab"}})", R"({"a": {"b": "ac"}})", false},
+           {R"({"a.b": {"$regex": "^\\Qa.\\\\E\\.b"}})", R"({"a": {"b": "a.\\.bz"}})", true},
+           {R"({"a.b": {"$regex": "^\\Qa.b\\E"}})", R"({"a": {"b": "axb"}})", false},
+           {R"({"a.b": {"$regex": "^\\Qa b\\E"}})", R"({"a": {"b": "a bc"}})", true},
+           {R"({"a.b": {"$regex": "^\\Qa b\\E"}})", R"({"a": {"b": "a c"}})", false},
+           {R"({"a.b": {"$regex": "^\\Qa*"}})", R"({"a": {"b": "ab"}})", false},
+           {R"({"a.b": {"$regex": "^\\Qab\\E\\Q\\E*"}})", R"({"a": {"b": "a"}})", true},
+           {R"x({"a.b": {"$regex": "^ab(?!c)"}})x", R"({"a": {"b": "abz"}})", true},
+           {R"x({"a.b": {"$regex": "^ab(?!c)"}})x", R"({"a": {"b": "ac"}})", false},
+           {R"x({"a.b": {"$regex": "^ab(?#note)*(?!c)"}})x", R"({"a": {"b": "a"}})", true},
+           {R"x({"a.b": {"$regex": "^ab*+(?!c)"}})x", R"({"a": {"b": "a"}})", true},
        }) {
     for (const char* key : {R"({"a.b": 1})", R"({"a.b": -1})"}) {
       SCOPED_TRACE(StrCat(key, " with ", c.filter, " for ", c.doc));

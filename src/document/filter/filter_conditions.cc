@@ -4,6 +4,7 @@
 #include "absl/strings/ascii.h"
 #include "common/status.h"
 #include "document/filter/filter_node.h"
+#include "document/regex_pattern.h"
 
 namespace terrane::document {
 namespace {
@@ -64,7 +65,8 @@ void CollectOfElement(const FilterNode& match, std::vector<FieldCondition>* out)
 
 // Whether the character before `rest` of a pattern must occur. The answer is no for everything unusual.
 bool LeavesLastCharacter(std::string_view rest) {
-  if (rest.starts_with("(?")) return false;
+  // A quantifier after a comment or an option would belong to that character.
+  if (rest.starts_with("(?")) return rest.size() > 2 && std::string_view(":=!<>").find(rest[2]) != rest.npos;
   if (rest.starts_with('\\')) return rest.size() > 1 && std::string_view("dDsSwWb").find(rest[1]) != rest.npos;
   return rest.empty() || std::string_view(".[($+").find(rest[0]) != rest.npos;
 }
@@ -81,14 +83,17 @@ bool HasNumber(std::string_view path) {
 }
 
 std::string LiteralPrefix(ValueView regex) {
-  std::string_view rest = regex.RegexPattern();
+  const std::string pattern = Unquote(regex.RegexPattern());
+  std::string_view rest = pattern;
   const std::string_view options = regex.RegexOptions();
-  if (!(options.empty() || options == "s") || !rest.starts_with('^') || rest.find('|') != rest.npos) return "";
-  rest.remove_prefix(1);
+  if (options.find_first_not_of("su") != options.npos || rest.find('|') != rest.npos) return "";
+  if (!rest.starts_with('^') && !rest.starts_with("\\A")) return "";
+  rest.remove_prefix(rest.starts_with('^') ? 1 : 2);
   std::string prefix;
   size_t last_character = 0;  // where it begins in `prefix`
   for (; !rest.empty(); rest.remove_prefix(1)) {
-    if (rest.size() > 1 && rest[0] == '\\' && absl::ascii_ispunct(static_cast<unsigned char>(rest[1]))) {
+    if (rest.size() > 1 && rest[0] == '\\' &&
+        (rest[1] == ' ' || absl::ascii_ispunct(static_cast<unsigned char>(rest[1])))) {
       rest.remove_prefix(1);
     } else if (std::string_view("\\^$.[]()?*+{}").find(rest[0]) != rest.npos) {
       break;
