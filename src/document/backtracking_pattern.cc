@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/error_kind.h"
+#include "common/mistake.h"
 #include "document/regex_pattern.h"
 #include "document/work_meter.h"
 
@@ -179,7 +180,7 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
   for (const char option : options) {
     const size_t known = std::string_view("imsux").find(option);
     if (known == std::string_view::npos)
-      return InvalidArgument("option '", std::string_view(&option, 1), "' is not supported");
+      return Mistaken({Flaw::kUnknown}, "option '", std::string_view(&option, 1), "' is not supported");
     flags |= kFlags[known];
   }
   int error = 0;
@@ -201,7 +202,8 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
   }
   std::array<PCRE2_UCHAR, 256> message{};
   Pcre().get_error_message(error, message.data(), message.size());
-  return InvalidArgument(reinterpret_cast<const char*>(message.data()), ", at byte ", std::min(offset, pattern.size()));
+  return Mistaken({Flaw::kValue}, reinterpret_cast<const char*>(message.data()), ", at byte ",
+                  std::min(offset, pattern.size()));
 }
 #else
 absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::Compile(std::string_view,

@@ -67,6 +67,8 @@ def fail_every_kind_of_request(site: Site) -> None:
             with client.start_session() as session:
                 session.start_transaction()
                 assert code_of(shop, command, session=session) == code, command
+        for pattern, own_code in ({"$regex": "("}, 51091), ({"$regex": "a", "$options": "q"}, 51108):
+            assert code_of(shop, {"find": "plain", "filter": {"price": pattern}}) == (own_code if code else 2)
         assert code_of(shop, {"count": "plain", "query": PRICED}) == FAILED_CONVERSION
         assert code_of(shop, {"find": "view", "filter": PRICED}) == FAILED_CONVERSION
         assert cluster.run("find", "shop.plain", json.dumps(PRICED)) == ""

@@ -1,6 +1,7 @@
 // The regular expressions of filters.
 #include <algorithm>
 
+#include "common/mistake.h"
 #include "common/status.h"
 #include "document/filter/filter_node.h"
 #include "document/regex_pattern.h"
@@ -17,7 +18,8 @@ absl::StatusOr<std::unique_ptr<FilterNode>> MakeRegexNode(std::string_view path,
                                                           std::string_view options) {
   auto regex = CompiledRegex::Of(pattern, options);
   if (!regex.ok())
-    return Annotate(regex.status(), StrCat("field '", path, "': regular expression ", QuotedRegex(pattern)));
+    return Annotate(MadeIn("$regex", regex.status()),
+                    StrCat("field '", path, "': regular expression ", QuotedRegex(pattern)));
   auto node = std::make_unique<FilterNode>();
   node->kind = FilterNode::Kind::kRegex;
   node->path = std::string(path);

@@ -93,6 +93,7 @@ std::optional<Code> CodeOfMistake(const Mistake& mistake) {
           {kValue, 40097}}},
       {{"$ltrim", "$rtrim", "$trim"}, {{kForm, 50696}, {kUnknown, 50694}, {kMissing, 50695}, {kType, 50699, "input"},
           {kType, 50700, "chars"}}},
+      {{"$regex"}, {{kValue, 51091}, {kUnknown, 51108}}},
       {{"$regexFind", "$regexFindAll", "$regexMatch"}, {{kForm, 51103}, {kUnknown, 31024}, {kMissing, 31022, "input"},
           {kMissing, 31023, "regex"}, {kType, 51104, "input"}, {kType, 51105, "regex"}, {kType, 51106, "options"},
           {kConflict, 51107}, {kValue, 51111}}},
