@@ -67,6 +67,10 @@ def fail_every_kind_of_request(site: Site) -> None:
             with client.start_session() as session:
                 session.start_transaction()
                 assert code_of(shop, command, session=session) == code, command
+        for name in "plain", "spread":
+            stats = shop[name].find(PRICED).explain()["executionStats"]
+            assert (stats["executionSuccess"], stats.get("errorCode", 0), stats["totalDocsExamined"]) == (code == 0, code, 3), stats
+            assert shop[name].find({"n": 0, **PRICED}).explain()["executionStats"]["executionSuccess"]
         for pattern, own_code in ({"$regex": "("}, 51091), ({"$regex": "a", "$options": "q"}, 51108):
             assert code_of(shop, {"find": "plain", "filter": {"price": pattern}}) == (own_code if code else 2)
         assert code_of(shop, {"count": "plain", "query": PRICED}) == FAILED_CONVERSION

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "mongo/protocol/errors.h"
 #include "mongo/read/mongod_plan.h"
 
 namespace terrane::mongo {
@@ -82,6 +83,16 @@ Builder TopStageOf(const v1::ExplainResponse& plans) {
   return top;
 }
 
+Builder WithOutcome(const ExplainedRun& run, Builder stats) {
+  stats.Append("executionSuccess", run.failure.ok());
+  if (run.failure.ok()) return stats;
+  Builder error;
+  AppendError(run.failure, run.collection, /*inserted=*/"", &error);
+  const std::string fields = error.Finish();
+  return stats.Append("errorMessage", FindDirect(fields, "errmsg").value_or(ValueView()))
+      .Append("errorCode", FindDirect(fields, "code").value_or(ValueView()));
+}
+
 }  // namespace
 
 Builder QueryPlannerOf(const ExplainedRun& run) {
@@ -103,7 +114,7 @@ Builder QueryPlannerOf(const ExplainedRun& run) {
 Builder ExecutionStatsOf(const ExplainedRun& run, bool with_rejected) {
   if (!run.shows_shards) {
     const v1::ShardPlans plans = PlansOfMongod(run);
-    Builder stats = StageWork().Add(plans.chosen(0)).Describe(run.plans.matches()).Append("executionSuccess", true);
+    Builder stats = WithOutcome(run, StageWork().Add(plans.chosen(0)).Describe(run.plans.matches()));
     stats.Append("executionTimeMillis", Narrow(run.milliseconds));
     stats.Append("executionStages", StageOf(run, plans.chosen(0), true));
     if (with_rejected) stats.Append("allPlansExecution", WorkOfTrials(run, plans));
@@ -114,12 +125,12 @@ Builder ExecutionStatsOf(const ExplainedRun& run, bool with_rejected) {
   for (const v1::ShardPlans& shard : run.plans.shards()) {
     const v1::PlanStage winner = WinningPlanOf(shard);
     total.Add(winner);
-    shards.Add(WorkOfPlan(run, winner).Append("shardName", shard.shard()).Append("executionSuccess", true));
+    shards.Add(WithOutcome(run, WorkOfPlan(run, winner).Append("shardName", shard.shard())));
     trials.Add(Object("shardName", shard.shard()).Append("allPlans", WorkOfTrials(run, shard)));
   }
   Builder top = TopStageOf(run.plans).Append("nReturned", Narrow(run.plans.matches()));
   top.Append("executionTimeMillis", Narrow(run.milliseconds)).Append("shards", shards);
-  Builder stats = total.Describe(run.plans.matches()).Append("executionSuccess", true);
+  Builder stats = WithOutcome(run, total.Describe(run.plans.matches()));
   stats.Append("executionTimeMillis", Narrow(run.milliseconds)).Append("executionStages", top);
   if (with_rejected) stats.Append("allPlansExecution", trials);
   return stats;

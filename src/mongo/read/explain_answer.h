@@ -4,6 +4,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "mongo/bson.h"
 #include "terrane/v1/documents.pb.h"
 #include "terrane/v1/metadata_state.pb.h"
@@ -15,7 +16,8 @@ struct ExplainedRun {
   std::string filter;  // BSON
   v1::ExplainResponse plans;
   int64_t milliseconds = 0;
-  std::string hash{};  // of the shape of the search
+  std::string hash{};      // of the shape of the search
+  absl::Status failure{};  // with which the command itself would end
   bool shows_shards = true;
   std::vector<v1::Index> indexes{};
   // For the form without shards:

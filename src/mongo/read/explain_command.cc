@@ -7,6 +7,7 @@
 #include "mongo/commands.h"
 #include "mongo/protocol/versions.h"
 #include "mongo/read/explain_answer.h"
+#include "mongo/read/expression_errors.h"
 #include "mongo/read/find_options.h"
 #include "mongo/read/local_pipeline.h"
 #include "mongo/server/replica_set.h"
@@ -78,6 +79,20 @@ absl::StatusOr<std::string> ReadExplained(const Command& command, std::string_vi
   return query::FirstMatchesOf(pipeline).filter;
 }
 
+// If $expr fails, a second run skips those documents, so that there are plans to show beside the error.
+Task RunExplained(Command& command, const v1::ExplainRequest& request, ExplainedRun* run) {
+  const std::string failing = FilterWithErrors(command, request.find().filter());
+  if (failing != request.find().filter()) {
+    v1::ExplainRequest strict = request;
+    strict.mutable_find()->set_filter(failing);
+    const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, strict, &run->plans);
+    if (!absl::IsInvalidArgument(status)) co_return status;
+    run->failure = WithCodeOfMistake(status);
+    run->plans.Clear();
+  }
+  co_return co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run->plans);
+}
+
 std::vector<std::string> LastStagesOf(std::string_view name, Arguments& explained, const v1::FindRequest& find) {
   if (name == "aggregate" || name == "distinct") return {};
   if (name == "count") return {"COUNT"};
@@ -132,7 +147,7 @@ Task Explain(Command& command) {
     TERRANE_CO_RETURN_IF_ERROR(co_await OpenForNaturalOrder(command, request.mutable_find()->mutable_sort()));
   }
   ExplainedRun run{command.collection, *filter};
-  const absl::Status status = co_await command.Call(&proxy::DocumentHandlers::Explain, request, &run.plans);
+  const absl::Status status = co_await RunExplained(command, request, &run);
   if (!status.ok() && !IsMissingCollection(status)) co_return status;
   run.milliseconds = (Clock::System()->Now() - command.began) / std::chrono::milliseconds(1);
   const auto map = command.shared.proxy.routes->Get();
