@@ -161,6 +161,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "SnapshotsBeginOnAllShardsAtOnce": long_snapshots.begin_on_all_shards_at_once,
     "EventsTellEachWriteOfATransaction": write_events.tell_each_write_of_a_transaction,
     "EventsGiveEachPlainWriteItsOwnTime": write_events.give_each_plain_write_its_own_time,
+    "EventsLeaveOutInternalCollections": write_events.leave_out_internal_collections,
     "EventsLookUpThePresentDocument": write_events.look_up_the_present_document,
     "CausalTransactionsSeeWritesOfFasterClocks": causal_order.transactions_see_writes_of_faster_clocks,
     "CausalReadsSeeNoHalfCommit": causal_order.reads_see_no_half_commit,

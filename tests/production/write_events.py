@@ -110,3 +110,34 @@ def look_up_the_present_document(site: Site) -> None:
     for event in _take(orders.watch(resume_after=token, full_document="updateLookup"), 30):
         number = event["documentKey"]["_id"]
         assert event["fullDocument"] == ({"_id": number, "n": 7} if number < 5 else None), event
+
+
+def leave_out_internal_collections(site: Site) -> None:
+    cluster, orders = _start(site)
+    client, shop = orders.database.client, orders.database
+    with client.watch() as stream:
+        start = stream.resume_token
+    for collection in client.admin.notes, client.local.notes, shop["system.js"], shop.systems:
+        collection.insert_one({"_id": 1})
+        collection.drop()
+    client.drop_database("local")
+    orders.insert_one({"_id": "last"})
+
+    def names(scope: Any, **options: Any) -> list[str]:
+        stage = {"resumeAfter": start, "allChangesForCluster": scope.name == "admin", **options}
+        with scope.aggregate([{"$changeStream": stage}]) as events:
+            return list(itertools.takewhile("shop.orders".__ne__, (".".join(event["ns"].values()) for event in events)))
+
+    assert names(client.admin) == names(shop) == ["shop.systems"] * 2
+    assert set(names(client.admin, showExpandedEvents=True)) == {"shop.systems"}
+    assert next(shop["system.js"].watch(resume_after=start))["documentKey"] == {"_id": 1}
+    assert '"notes"' in cluster.run("watch", "--resume-after", start["_data"], "--until-now")
+    cluster.run("settings", "set", "compatibility", "0.1")
+    assert {"admin.notes", "local.notes", "shop.system.js"} < set(names(client.admin))
+
+    # A database ends with its last collection, even if the stream leaves that out.
+    cluster.run("settings", "set", "compatibility", "mongodb")
+    with client.other.watch() as stream:
+        client.other["system.js"].insert_one({})
+        client.drop_database("other")
+        assert [event["operationType"] for event in stream] == ["dropDatabase", "invalidate"]

@@ -77,8 +77,10 @@ class ChangeMerge {
 
   absl::StatusOr<v1::ReadChangesResponse> Merge(std::span<const v1::ShardChangesResponse> pages) {
     for (const CollectionName& name : round_.sources.names()) AddName(name);
-    for (const v1::SchemaChange& change : round_.sources.schemas())
+    for (const v1::SchemaChange& change : round_.sources.schemas()) {
+      if (LeavesOut(change.name())) continue;
       changes_.push_back({{change.hybrid_time(), "", kFirstSchemaEvent + change.number()}, nullptr, nullptr, &change});
+    }
     if (!round_.each_write) FindTimesWithTurns(pages);
     for (size_t i = 0; i < pages.size(); ++i) AddPage(round_.sources.shards(static_cast<int>(i)), pages[i]);
     std::sort(changes_.begin(), changes_.end(),
@@ -110,14 +112,25 @@ class ChangeMerge {
     return bytes_ < kChangePageBytes && (round_.limit == 0 || page_.events_size() < round_.limit);
   }
 
+  bool LeavesOutDatabaseOf(std::string_view collection) const {
+    const std::string_view database = collection.substr(0, collection.find('.'));
+    return round_.without_internal && round_.scope.empty() &&
+           (database == "admin" || database == "config" || database == "local");
+  }
+
+  bool LeavesOut(std::string_view collection) const {
+    if (!round_.without_internal || IsOneCollection(round_.scope)) return false;
+    return LeavesOutDatabaseOf(collection) || collection.substr(collection.find('.') + 1).starts_with("system.");
+  }
+
   void AddName(const CollectionName& name) {
     names_[name.collection_id()].push_back(&name);
     if (!name.dropped() && name.renamed_to().empty()) return;
     const std::string& scope = round_.scope;
     if (!IsInScope(name.name(), scope) && (name.dropped() || !IsInScope(name.renamed_to(), scope))) return;
     const auto add = [&](uint32_t number) { changes_.push_back({{name.until(), "", number}, nullptr, &name}); };
-    add(kNameEvent);
-    if (name.database_ended() && !IsOneCollection(scope)) add(kDatabaseEvent);
+    if (!LeavesOut(name.name()) || (!name.dropped() && !LeavesOut(name.renamed_to()))) add(kNameEvent);
+    if (name.database_ended() && !IsOneCollection(scope) && !LeavesOutDatabaseOf(name.name())) add(kDatabaseEvent);
     if (IsOneCollection(scope) || (name.database_ended() && !scope.empty())) add(kInvalidateEvent);
   }
 
@@ -170,7 +183,7 @@ class ChangeMerge {
   absl::Status AddDocumentEvent(const PlacedChange& placed) {
     const v1::ShardChange& change = *placed.of_document;
     const CollectionName* const name = NameAt(change.collection_id(), change.time());
-    if (name == nullptr || !IsInScope(name->name(), round_.scope)) return absl::OkStatus();
+    if (name == nullptr || !IsInScope(name->name(), round_.scope) || LeavesOut(name->name())) return absl::OkStatus();
     if (!v1::ShardChange::Kind_IsValid(change.kind()))
       return absl::UnimplementedError("a shard is newer than this proxy");
     Builder event = BeginEvent(placed.position, kOperationTypes[static_cast<size_t>(change.kind())]);

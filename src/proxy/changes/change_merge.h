@@ -32,6 +32,7 @@ struct ChangeRound {
   std::function<absl::StatusOr<std::string>(const std::string&, std::string_view)> look_up;
   v1::ReadChangesRequest::PreImages pre_images = v1::ReadChangesRequest::OFF;
   bool expanded = false;
+  bool without_internal = false;
   int32_t limit = 0;  // of events; 0: none
   query::Pipeline pipeline;
   bool splits_events = false;           // after the pipeline

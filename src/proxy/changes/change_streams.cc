@@ -60,6 +60,7 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   round.only_with_images = request.full_document() && request.only_with_images();
   round.pre_images = request.pre_images();
   round.expanded = request.expanded();
+  round.without_internal = request.without_internal();
   round.limit = request.limit();
   round.from.time = request.start_time();
   if (!request.resume_token().empty()) {
