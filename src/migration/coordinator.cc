@@ -41,8 +41,8 @@ void Coordinator::RecordsChanged(std::vector<uint64_t> ids) {
 void Coordinator::SettingsChanged() {
   loop_->Post([](CoordinatorLoop& loop) { loop.SettingsChanged(); });
 }
-std::optional<v1::MigrationProgress> Coordinator::Progress(MigrationId id) const {
-  return loop_->Progress(id);
+std::optional<v1::MigrationProgress> Coordinator::Progress(const v1::Migration& record) const {
+  return loop_->Progress(record);
 }
 std::optional<MonotonicTime> Coordinator::LastProgress(MigrationId id) const {
   return loop_->LastProgress(id);

@@ -46,8 +46,9 @@ class Coordinator {
   // Call this when a setting has changed.
   void SettingsChanged();
 
-  // What a move is doing at this moment; nullopt if this node is not working on it.
-  std::optional<v1::MigrationProgress> Progress(MigrationId id) const;
+  // What a move is doing at this moment; nullopt if this node is not working on it. The coordinator sees a committed
+  // record a little later than the caller. Until then, there are only the counts.
+  std::optional<v1::MigrationProgress> Progress(const v1::Migration& record) const;
   // When its verification or its build of indexes last got further; nullopt if this node has not seen that.
   std::optional<MonotonicTime> LastProgress(MigrationId id) const;
 

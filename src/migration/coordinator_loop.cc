@@ -54,10 +54,16 @@ void CoordinatorLoop::SettingsChanged() {
   LookAtAll();
 }
 
-std::optional<v1::MigrationProgress> CoordinatorLoop::Progress(MigrationId id) const {
+std::optional<v1::MigrationProgress> CoordinatorLoop::Progress(const v1::Migration& record) const {
   std::lock_guard lock(progress_mutex_);
-  auto found = progress_.find(id.value());
-  return found == progress_.end() ? std::nullopt : std::optional(found->second.progress);
+  auto found = progress_.find(record.id());
+  if (found == progress_.end()) return std::nullopt;
+  v1::MigrationProgress progress = found->second.progress;
+  if (found->second.phase != Phase::Of(record)) {
+    progress.clear_pace();
+    progress.clear_seconds_left();
+  }
+  return progress;
 }
 
 std::optional<MonotonicTime> CoordinatorLoop::LastProgress(MigrationId id) const {
@@ -101,7 +107,7 @@ void CoordinatorLoop::Look(uint64_t id) {
   Perform(id, &task, std::move(plan));
   {
     std::lock_guard lock(progress_mutex_);
-    progress_[id] = {task.Progress(), task.last_progress};
+    progress_[id] = {task.Progress(), task.last_progress, Phase::Of(task.record)};
   }
   if (is_newly_paused || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
 }

@@ -50,7 +50,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   void SettingsChanged();
 
   // From any thread:
-  std::optional<v1::MigrationProgress> Progress(MigrationId id) const;
+  std::optional<v1::MigrationProgress> Progress(const v1::Migration& record) const;
   std::optional<MonotonicTime> LastProgress(MigrationId id) const;
 
   // Runs `fn` on the loop's thread, unless the loop is gone by then. From any thread.
@@ -89,6 +89,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
   struct Published {
     v1::MigrationProgress progress;
     std::optional<MonotonicTime> last_progress;
+    Phase phase;
   };
   std::map<uint64_t, Published> progress_;
 };

@@ -61,7 +61,7 @@ bool MoveTask::Update(const v1::Migration& now_committed, uint64_t next_generati
   const bool first = generation == 0;
   const bool new_attempt = first || record.attempt() != now_committed.attempt();
   const bool pause_changed = record.paused() != now_committed.paused();
-  const bool changed = new_attempt || pause_changed || record.stage() != now_committed.stage();
+  const bool changed = first || Phase::Of(record) != Phase::Of(now_committed);
   if (changed && StageOf(now_committed) == Stage::kFencing) seen.began_switch = !first;
   record = now_committed;
   if (!changed) return false;

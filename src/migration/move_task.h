@@ -11,6 +11,16 @@
 
 namespace terrane::migration {
 
+// What the coordinator has learned in one phase of a move does not hold for the next.
+struct Phase {
+  static Phase Of(const v1::Migration& record) { return {record.stage(), record.attempt(), record.paused()}; }
+  bool operator==(const Phase&) const = default;
+
+  v1::Migration::Stage stage = v1::Migration::PLANNED;
+  uint64_t attempt = 0;
+  bool paused = false;
+};
+
 struct MoveTask {
   v1::Migration record;
   Observations seen;

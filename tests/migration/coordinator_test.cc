@@ -234,7 +234,7 @@ TEST_F(CoordinatorTest, MovesOfOneShardWaitForTheirTurn) {
   for (uint64_t id : moves) planned += world_.Record(id).stage() == v1::Migration::PLANNED ? 1 : 0;
   EXPECT_EQ(planned, 3);
   EXPECT_EQ(world_.Record(elsewhere).stage(), v1::Migration::COPYING);
-  const auto waiting = coordinator_.Progress(MigrationId(moves.back()));
+  const auto waiting = coordinator_.Progress(world_.Record(moves.back()));
   ASSERT_TRUE(waiting);
   EXPECT_NE(waiting->pace().find("waits for its turn"), std::string::npos) << waiting->pace();
   // All get through in the end.
@@ -281,11 +281,24 @@ TEST_F(CoordinatorTest, SaysWhyACopyDoesNotGoOn) {
   const uint64_t move = world_.Add("s1", "s2");
   coordinator_.StartLeading(Term(1));
   EXPECT_TRUE(terrane::testing::Await([&] {
-    const auto progress = coordinator_.Progress(MigrationId(move));
+    const auto progress = coordinator_.Progress(world_.Record(move));
     return progress && progress->pace() == "the target tries again: the disk of s2 has 10 MB left";
   }));
   world_.FailImports("");
   EXPECT_TRUE(world_.Await([=](World& w) { return w.StageNow(move) == Stage::kDone; }));
+}
+
+TEST_F(CoordinatorTest, GivesNoTextOfAnEarlierStage) {
+  world_.FailImports("the disk is full");
+  const uint64_t move = world_.Add("s1", "s2");
+  coordinator_.StartLeading(Term(1));
+  const auto pace = [&](const v1::Migration& record) {
+    return coordinator_.Progress(record).value_or(v1::MigrationProgress()).pace();
+  };
+  ASSERT_TRUE(terrane::testing::Await([&] { return pace(world_.Record(move)).ends_with("the disk is full"); }));
+  v1::Migration committed = world_.Record(move);
+  committed.set_stage(v1::Migration::CATCHING_UP);
+  EXPECT_EQ(pace(committed), "");
 }
 
 TEST_F(CoordinatorTest, T07_KeepsAskingWhenNobodyCanTell) {
@@ -318,7 +331,7 @@ TEST_F(CoordinatorTest, NothingIsDoneByWhoDoesNotLead) {
   coordinator_.SettingsChanged();
   coordinator_.Stop();
   EXPECT_EQ(world_.Record(id).stage(), v1::Migration::COPYING);
-  EXPECT_FALSE(coordinator_.Progress(MigrationId(id)));
+  EXPECT_FALSE(coordinator_.Progress(world_.Record(id)));
 }
 
 // Between the commit and its receipt the lead goes away and comes back.

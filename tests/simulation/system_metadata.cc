@@ -110,7 +110,7 @@ const metadata::State& MetaNode::state() const {
 std::string MetaNode::DescribeMoves() {
   std::string out;
   for (const v1::Migration& record : ActiveMigrations()) {
-    const auto progress = coordinator_->Progress(MigrationId(record.id()));
+    const auto progress = coordinator_->Progress(record);
     StrAppend(&out, "move ", record.id(), " in ", migration::NameOf(migration::StageOf(record)), " from ",
               record.source(), " to ", record.target(), " waits: ", progress ? progress->pace() : "unknown here", "\n");
   }

@@ -378,7 +378,7 @@ absl::StatusOr<v1::ShowMigrationResponse> ChunkFrontend::ShowMigration(const v1:
   });
   if (!found) return NoSuchMigration(request.id(), dead_below);
   for (std::string& rule : migration::BrokenRules(response.migration())) response.add_broken_rules(std::move(rule));
-  if (auto progress = coordinator_->Progress(MigrationId(request.id()))) {
+  if (auto progress = coordinator_->Progress(response.migration())) {
     *response.mutable_progress() = *std::move(progress);
   }
   return response;
