@@ -183,8 +183,9 @@ class GroupStage : public Stage {
     id_evaluation_.Begin(id.type() == Type::kDocument ? id.AsDocument() : no_fields);
     absl::StatusOr<std::optional<ValueView>> n = accumulator.n->Evaluate(&id_evaluation_);
     absl::StatusOr<int64_t> count = n.ok() ? CheckAccumulatorCount(accumulator.name, *n) : n.status();
-    if (!count.ok()) return Annotate(count.status(), StrCat("field '", accumulator.field, "'"));
-    return count;
+    if (count.ok()) return count;
+    const char* const note = accumulator.n->is_constant() ? "" : " (its n sees only the fields of the group's _id)";
+    return Annotate(count.status(), StrCat("field '", accumulator.field, "'", note));
   }
 
   void WriteField(std::string_view name, ValueView value) {

@@ -143,7 +143,8 @@ TEST(AccumulatorsTest, ArgumentsAreChecked) {
       {R"({"$firstN": {"n": 0, "input": 1}})", "[]",
        "stage 1, $group: field 'r': $firstN: n must be a whole number greater than 0"},
       {R"({"$firstN": {"n": "$v", "input": 1}})", "[5]",
-       "stage 1, $group: field 'r': $firstN: n must be a whole number greater than 0"},
+       "stage 1, $group: field 'r' (its n sees only the fields of the group's _id): $firstN: n must be a whole number "
+       "greater than 0"},
       {R"({"$top": {"output": 1}})", "[]", "stage 1, $group: field 'r': $top lacks the argument 'sortBy'"},
       {R"({"$top": {"n": 1, "output": 1}})", "[]", "stage 1, $group: field 'r': $top has no argument 'n'"},
       {R"({"$topN": 1})", "[]", "stage 1, $group: field 'r': $topN needs an object with n, sortBy and output"},
