@@ -22,7 +22,7 @@ from pymongo.errors import DuplicateKeyError, PyMongoError
 from site_of_test import SOURCE, Cluster, Site, wait_until
 
 sys.path.append(str(SOURCE / "tests/support"))
-from value_race import IDS, Race, Racer, new_document  # noqa: E402
+from value_race import IDS, Race, Racer, fields_of, new_document  # noqa: E402
 
 LONG = bool(os.environ.get("TERRANE_LONG"))
 CLIENTS = 16
@@ -53,6 +53,9 @@ class Operator:
 
     def index(self, name: str) -> Any:
         return next(info["index"] for info in self.cluster.ask("index", "list", USERS)["indexes"] if info["index"]["name"] == name)
+
+    def entries_of(self, index: str) -> str:
+        return f"unique-{self.index(index)['global']['entries']}"
 
     def kill(self, role: str) -> None:
         """A process of this role, and of a shard its leader."""
@@ -131,7 +134,7 @@ class Contest:
             self.operator.split(USERS)
         for victim in itertools.cycle(["proxy", "shard", "metadata"]):
             self._replace_index(victim)
-            self.operator.move_any(f"unique-{self.operator.index(self.race.guard)['global']['entries']}")
+            self.operator.move_any(self.operator.entries_of(self.race.guard))
             self.operator.move_any(USERS)
             self._await_steps(100 if LONG else 5)
             self.operator.kill("proxy" if victim == "shard" else "shard")
@@ -217,6 +220,42 @@ def of_equal_upserts_insert_once(site: Site) -> None:
     shops[0].unique.create_index("mail", unique=True)
     for name in "plain", "unique":
         _upsert_together(operator, [shop[name] for shop in shops])
+
+
+def for_two_values_get_a_winner(site: Site) -> None:
+    """Each write needs entries on two shards, so the writes could keep each other out for ever."""
+    operator = Operator(site)
+    cluster = operator.cluster
+    cluster.run("collection", "create", USERS, "--shard-key", '{"_id": "hashed"}', "--chunks", "3")
+    collections = [cluster.mongo(proxy=name).shop.users for name in ("p1", "p2")]
+    for shard, name in zip(SHARDS, ("number", "mail")):
+        collections[0].create_index(name, name=name, unique=True)
+        for info in cluster.ask("chunk", "list", entries := operator.entries_of(name))["chunks"]:
+            if info["chunk"]["shard"] != shard:
+                cluster.run("chunk", "move", entries, "--chunk", info["chunk"]["range"]["min"], "--to", shard, "--wait")
+    collections[0].insert_many([{"_id": client, **fields_of(-1 - client)} for client in range(CLIENTS)])
+
+    def takes(value: int, client: int) -> bool:
+        users = collections[client % 2]
+        try:
+            if value % 2:
+                users.insert_one({"_id": value * CLIENTS + client, **fields_of(value)})
+            else:
+                users.find_one_and_update({"_id": client}, {"$set": fields_of(value)}, maxTimeMS=20_000)
+        except DuplicateKeyError:
+            return False
+        return True
+
+    with concurrent.futures.ThreadPoolExecutor(CLIENTS) as pool, collections[0].database.client.start_session() as session:
+        for value in range(8):
+            # An open transaction holds the second value. So each write claims both when it tries again.
+            session.start_transaction()
+            collections[0].insert_one(fields_of(value) | {"number": None}, session=session)
+            writes = [pool.submit(takes, value, client) for client in range(CLIENTS)]
+            assert not concurrent.futures.wait(writes, timeout=0.3).done
+            session.abort_transaction()
+            assert sum(write.result() for write in writes) == 1
+    cluster.run("verify", USERS)
 
 
 def end_a_build_or_refuse_the_duplicate(site: Site) -> None:

@@ -62,8 +62,8 @@ class OwnTransaction {
     }
     caller_.NoteWriteTime(call_.write_time());
     if (!counts.ok()) attempt_->Fail(counts.status());
-    // No attempt follows a refusal, so its claims would only stand in the way of the client's next request.
-    if (has_claims_ && (absl::IsAlreadyExists(counts.status()) || absl::IsInvalidArgument(counts.status())))
+    // Writes that kept their claims between attempts, on different shards, could keep each other out for ever.
+    if (has_claims_ && !counts.ok())
       co_await Callback<bool>([&](auto then) { attempt_->Abort([then](const absl::Status&) { then(true); }); });
     co_return counts;
   }
