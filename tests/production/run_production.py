@@ -267,6 +267,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "UniqueRacesLeaveOneOwnerInAShardedCollection": unique_races.leave_one_owner_in_a_sharded_collection,
     "UniqueRacesOfEqualUpsertsInsertOnce": unique_races.of_equal_upserts_insert_once,
     "UniqueRacesForTwoValuesGetAWinner": unique_races.for_two_values_get_a_winner,
+    "UniqueRacesLetAnInsertWaitForALongTransaction": unique_races.let_an_insert_wait_for_a_long_transaction,
     "UniqueRacesEndABuildOrRefuseTheDuplicate": unique_races.end_a_build_or_refuse_the_duplicate,
     "PipelinesHoldOnlyWhatTheyNeed": pipeline_limits.hold_only_what_they_need,
     "PipelinesReadLittleOnSeveralShards": pipeline_limits.read_little_on_several_shards,

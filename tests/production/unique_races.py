@@ -258,6 +258,22 @@ def for_two_values_get_a_winner(site: Site) -> None:
     cluster.run("verify", USERS)
 
 
+def let_an_insert_wait_for_a_long_transaction(site: Site) -> None:
+    cluster = Operator(site).cluster
+    cluster.restart_with("proxy", "--default-deadline=2s")
+    cluster.run("collection", "create", USERS, "--shard-key", '{"_id": "hashed"}', "--chunks", "3")
+    users, waiting = cluster.mongo().shop.users, cluster.mongo(proxy="p2", retryWrites=False).shop.users
+    users.create_index("mail", unique=True)
+    with concurrent.futures.ThreadPoolExecutor() as pool, users.database.client.start_session() as session:
+        session.start_transaction()
+        users.insert_one(fields_of(0), session=session)
+        writes = [pool.submit(waiting.insert_one, fields_of(0)), pool.submit(waiting.insert_many, [fields_of(n) for n in (1, 0, 2)])]
+        assert not (ended := concurrent.futures.wait(writes, timeout=3).done), ended.pop().exception()
+        session.commit_transaction()
+        assert all("E11000" in str(write.exception()) for write in writes), [write.exception() for write in writes]
+    assert sorted(users.distinct("number")) == [0, 1]
+
+
 def end_a_build_or_refuse_the_duplicate(site: Site) -> None:
     """The duplicate arrives at ever later moments of the build, until it is refused."""
     cluster = Operator(site).cluster

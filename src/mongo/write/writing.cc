@@ -113,7 +113,12 @@ class Writer {
       }
       part = measurements;
     }
-    for (const Statement& statement : part) list.statements.push_back(proxy::StatementOf(statement));
+    v1::SearchOptions of_insert;  // so that it waits for a locked unique value as long as an update does
+    of_insert.set_of_driver(true);
+    for (const Statement& statement : part) {
+      list.statements.push_back(proxy::StatementOf(statement));
+      if (statement.has_insert()) list.statements.back().search = &of_insert;
+    }
     for (auto& [index, sort] : sorts) {
       FitNaturalOrder(command_, &sort);
       proxy::ListedStatement& sorted = list.statements[index - next_];
