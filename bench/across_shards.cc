@@ -6,7 +6,7 @@
 
 #include "chunk_moves.h"
 #include "client/transaction.h"
-#include "common/histogram.h"
+#include "common/base/histogram.h"
 #include "document/builder.h"
 #include "load.h"
 #include "sections.h"

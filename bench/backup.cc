@@ -6,8 +6,8 @@
 
 #include "backup_calls.h"
 #include "chunk_moves.h"
-#include "common/directories.h"
-#include "common/private_file.h"
+#include "common/base/directories.h"
+#include "common/base/private_file.h"
 #include "document/builder.h"
 #include "load.h"
 #include "sections.h"

@@ -8,7 +8,7 @@
 #include <array>
 #include <csignal>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::bench {
 

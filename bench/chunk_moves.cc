@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "client/index_builds.h"
-#include "common/polling.h"
+#include "common/base/polling.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 

@@ -9,8 +9,8 @@
 
 #include "echo.grpc.pb.h"
 #include "echo.h"
-#include "rpc/server.h"
-#include "rpc/unary.h"
+#include "net/rpc/server.h"
+#include "net/rpc/unary.h"
 
 namespace terrane::bench {
 namespace {

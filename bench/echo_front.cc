@@ -3,9 +3,9 @@
 
 #include "echo.grpc.pb.h"
 #include "echo.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/unary.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/unary.h"
 
 namespace terrane::bench {
 namespace {

@@ -1,11 +1,11 @@
 #include <grpcpp/grpcpp.h>
 
 #include "child.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "echo.grpc.pb.h"
 #include "echo.h"
-#include "rpc/channel.h"
-#include "rpc/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/status.h"
 
 namespace terrane::bench {
 namespace {

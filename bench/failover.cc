@@ -1,10 +1,10 @@
 #include <grpcpp/grpcpp.h>
 
 #include "client/client.h"
-#include "common/histogram.h"
+#include "common/base/histogram.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/status.h"
 #include "probe.h"
-#include "rpc/channel.h"
-#include "rpc/status.h"
 #include "sections.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 

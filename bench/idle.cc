@@ -1,6 +1,6 @@
 #include <thread>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "process_usage.h"
 #include "sections.h"
 

@@ -6,7 +6,7 @@
 #include "backup_calls.h"
 #include "chunk_moves.h"
 #include "client/index_builds.h"
-#include "common/polling.h"
+#include "common/base/polling.h"
 #include "process_usage.h"
 #include "sections.h"
 #include "shop_orders.h"

@@ -7,7 +7,7 @@
 #include <thread>
 #include <vector>
 
-#include "common/histogram.h"
+#include "common/base/histogram.h"
 
 namespace terrane::bench {
 namespace {

@@ -5,10 +5,10 @@
 #include <cstring>
 #include <filesystem>
 
-#include "common/command_line.h"
-#include "common/process.h"
-#include "common/status.h"
-#include "common/version.h"
+#include "common/base/status.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/process.h"
+#include "common/runtime/version.h"
 #include "echo.h"
 #include "sections.h"
 #include "supervisor.h"

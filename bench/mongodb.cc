@@ -9,8 +9,8 @@
 #include <sstream>
 
 #include "absl/strings/str_join.h"
-#include "common/process.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "document/extended_json.h"
 #include "document/value.h"
 #include "sections.h"

@@ -3,10 +3,10 @@
 #include <future>
 
 #include "chunk_moves.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 #include "document/builder.h"
-#include "frames/methods.h"
+#include "net/frames/methods.h"
 #include "open_load.h"
 #include "sections.h"
 

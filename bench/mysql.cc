@@ -7,14 +7,14 @@
 #include <future>
 #include <thread>
 
-#include "common/process.h"
-#include "cutover/mysql/connection.h"
-#include "cutover/mysql/mysql_source.h"
-#include "cutover/tool.h"
+#include "common/runtime/process.h"
 #include "load.h"
-#include "local_cluster/child_process.h"
-#include "local_cluster/free_ports.h"
 #include "sections.h"
+#include "tools/cutover/mysql/connection.h"
+#include "tools/cutover/mysql/mysql_source.h"
+#include "tools/cutover/tool.h"
+#include "tools/local_cluster/child_process.h"
+#include "tools/local_cluster/free_ports.h"
 
 namespace terrane::bench {
 namespace {

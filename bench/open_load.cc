@@ -6,11 +6,11 @@
 #include <algorithm>
 #include <array>
 
-#include "common/status.h"
-#include "frames/inbox.h"
-#include "frames/outbox.h"
-#include "frames/sockets.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/frames/inbox.h"
+#include "net/frames/outbox.h"
+#include "net/frames/sockets.h"
+#include "net/rpc/status.h"
 
 namespace terrane::bench {
 namespace {

@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/histogram.h"
-#include "frames/frame.h"
+#include "common/base/clock.h"
+#include "common/base/histogram.h"
+#include "net/frames/frame.h"
 
 namespace terrane::bench {
 

@@ -8,16 +8,16 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_format.h"
-#include "common/process.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "document/builder.h"
-#include "frames/methods.h"
-#include "local_cluster/child_process.h"
+#include "net/frames/methods.h"
 #include "open_load.h"
 #include "point_documents.h"
 #include "process_usage.h"
 #include "sections.h"
 #include "terrane/v1/documents.pb.h"
+#include "tools/local_cluster/child_process.h"
 
 namespace terrane::bench {
 namespace {

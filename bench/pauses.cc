@@ -1,5 +1,5 @@
 #include "chunk_moves.h"
-#include "common/histogram.h"
+#include "common/base/histogram.h"
 #include "document/builder.h"
 #include "probe.h"
 #include "sections.h"

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 
 namespace terrane::bench {

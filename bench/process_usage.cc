@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/strings/numbers.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::bench {
 

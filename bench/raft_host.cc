@@ -2,14 +2,14 @@
 #include <mutex>
 #include <thread>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "load.h"
-#include "local_cluster/free_ports.h"
-#include "replication/grpc_transport.h"
-#include "replication/replicated_log.h"
-#include "rpc/server.h"
+#include "net/rpc/server.h"
+#include "raft/replication/grpc_transport.h"
+#include "raft/replication/replicated_log.h"
 #include "sections.h"
+#include "tools/local_cluster/free_ports.h"
 
 namespace terrane::bench {
 namespace {

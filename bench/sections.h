@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "local_cluster/local_cluster.h"
 #include "table.h"
+#include "tools/local_cluster/local_cluster.h"
 
 namespace terrane::bench {
 

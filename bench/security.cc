@@ -1,11 +1,11 @@
 // The section `security`.
 #include <array>
 
-#include "access/authority.h"
-#include "access/roles.h"
 #include "client/client.h"
-#include "common/process.h"
-#include "common/random.h"
+#include "cluster/access/authority.h"
+#include "cluster/access/roles.h"
+#include "common/base/random.h"
+#include "common/runtime/process.h"
 #include "document/builder.h"
 #include "load.h"
 #include "point_documents.h"

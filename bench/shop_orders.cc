@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 
 namespace terrane::bench {

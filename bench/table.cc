@@ -4,8 +4,8 @@
 #include <fstream>
 
 #include "absl/strings/str_format.h"
-#include "common/status.h"
-#include "common/version.h"
+#include "common/base/status.h"
+#include "common/runtime/version.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 

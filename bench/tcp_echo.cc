@@ -7,7 +7,7 @@
 
 #include "absl/strings/numbers.h"
 #include "child.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "loopback.h"
 #include "process_usage.h"
 

@@ -8,7 +8,7 @@
 #include <map>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "loopback.h"
 #include "tcp_echo.h"
 

@@ -1,5 +1,5 @@
 // Stands for the folder peers/ in the program that is built without PostgreSQL's client library.
-#include "common/status.h"
+#include "common/base/status.h"
 #include "sections.h"
 
 namespace terrane::bench {

@@ -20,8 +20,10 @@ terrane_protos(${generated_dir} ${protos})
 
 add_library(terrane_client STATIC ${message_sources} ${service_sources})
 add_library(Terrane::client ALIAS terrane_client)
-foreach(folder common document frames rpc client)
+foreach(folder common document net/frames net/rpc client)
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/*.cc ${CMAKE_CURRENT_SOURCE_DIR}/src/${folder}/*.c)
+  list(FILTER sources EXCLUDE REGEX "/src/document/(pipeline|text|geo)/")
+  cmake_path(GET folder FILENAME folder)
   list(REMOVE_ITEM sources ${TERRANE_SERVER_FILES})
   # Each folder is one compilation unit, which takes a third of the time.
   set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${folder})
@@ -37,10 +39,6 @@ target_link_libraries(terrane_client PUBLIC ${TERRANE_CLIENT_LIBRARIES}
 
 # The application sees only the headers that are for it.
 set(include_dir ${CMAKE_CURRENT_BINARY_DIR}/include)
-foreach(header ${TERRANE_CLIENT_HEADERS})
-  cmake_path(GET header PARENT_PATH folder)
-  file(MAKE_DIRECTORY ${include_dir}/${folder})
-  file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/src/${header} ${include_dir}/${header} SYMBOLIC)
-endforeach()
+terrane_client_headers(${include_dir})
 target_include_directories(terrane_client PRIVATE ${CMAKE_CURRENT_SOURCE_DIR}/src ${generated_dir})
 target_include_directories(terrane_client SYSTEM INTERFACE ${include_dir} ${generated_dir})

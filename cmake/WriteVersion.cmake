@@ -12,7 +12,7 @@ if(GIT)
     endif()
   endif()
 endif()
-file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[#include "common/version.h"
+file(CONFIGURE OUTPUT ${OUTPUT} CONTENT [[#include "common/runtime/version.h"
 
 namespace terrane {
 

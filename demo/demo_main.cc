@@ -4,10 +4,10 @@
 #include <thread>
 #include <vector>
 
-#include "common/command_line.h"
-#include "common/directories.h"
-#include "common/process.h"
-#include "common/version.h"
+#include "common/base/directories.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/process.h"
+#include "common/runtime/version.h"
 #include "demo.h"
 
 namespace terrane::demo {

@@ -7,13 +7,13 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "client/index_builds.h"
-#include "common/random.h"
-#include "common/units.h"
+#include "common/base/random.h"
+#include "common/base/units.h"
 #include "document/builder.h"
 #include "document/value.h"
 #include "loader.h"
-#include "local_cluster/local_cluster.h"
 #include "terrane/v1/placement.pb.h"
+#include "tools/local_cluster/local_cluster.h"
 
 namespace terrane::demo {
 namespace {

@@ -1,6 +1,6 @@
 #include "journal.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::demo {
 

@@ -10,7 +10,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/shard_key.h"
 #include "journal.h"
 #include "latency.h"

@@ -1,6 +1,6 @@
 #include "orders.h"
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 
 namespace terrane::demo {

@@ -6,11 +6,11 @@
 #include <cstdlib>
 #include <string>
 
-#include "common/hex.h"
-#include "common/status.h"
+#include "common/base/hex.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/update.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/state_records.h"
 #include "storage/store.h"
 
 namespace terrane::demo {

@@ -8,7 +8,7 @@
 #include <algorithm>
 #include <csignal>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 #include "document/value.h"
 

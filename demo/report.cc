@@ -3,8 +3,8 @@
 #include <fstream>
 
 #include "absl/strings/str_format.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 

@@ -45,11 +45,8 @@ write_basic_package_version_file(TerraneConfigVersion.cmake COMPATIBILITY AnyNew
 install(FILES TerraneConfig.cmake ../cmake/Re2.cmake ${CMAKE_CURRENT_BINARY_DIR}/TerraneConfigVersion.cmake
         DESTINATION ${cmake_dir} COMPONENT development)
 
-foreach(header ${TERRANE_CLIENT_HEADERS})
-  cmake_path(GET header PARENT_PATH folder)
-  install(FILES ${CMAKE_SOURCE_DIR}/src/${header} DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/terrane/${folder}
-          COMPONENT development)
-endforeach()
+terrane_client_headers(${CMAKE_BINARY_DIR}/client_headers)
+install(DIRECTORY ${CMAKE_BINARY_DIR}/client_headers/ DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/terrane COMPONENT development)
 list(JOIN TERRANE_CLIENT_PROTOS "|" protos)
 install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/terrane DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/terrane
         COMPONENT development FILES_MATCHING REGEX "/(${protos})(\\.grpc)?\\.pb\\.h$")

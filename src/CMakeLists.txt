@@ -1,12 +1,23 @@
 terrane_headers(rpc_headers HEADERS ${TERRANE_RPC_HEADERS} DEPS proto_services)
 
-# In the order of the arrows: a library may depend on those above it only (docs/internals/architecture.md).
-foreach(name common document text geo query workload routing frames rpc health access web raft replication storage search ownership transfer
-             archive shard migration balancer node_planner metadata proxy mongo console client local_cluster node formats relational importer
-             cutover streams backup tools)
-  add_subdirectory(${name})
+# A folder may depend only on those in earlier lines (docs/internals/architecture.md).
+foreach(folder
+        common
+        document document/text document/geo document/pipeline
+        net/frames net/rpc net/web
+        storage storage/planner storage/archive
+        raft raft/replication
+        cluster/routing cluster/workload cluster/health cluster/access
+        migration migration/ownership migration/transfer
+        client
+        shard
+        metadata/balancer metadata/node_planner metadata
+        proxy proxy/mongo proxy/console
+        backup
+        tools/formats tools/relational tools/importer tools/cutover tools/streams tools/local_cluster tools
+        server/node server)
+  add_subdirectory(${folder})
 endforeach()
-add_subdirectory(server)
 
 if(TERRANE_SANITIZE)
   # With -Og, GCC refuses to inline what xxHash demands.

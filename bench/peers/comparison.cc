@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "absl/strings/str_format.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::bench {
 namespace {

@@ -1,4 +1,4 @@
-#include "common/status.h"
+#include "common/base/status.h"
 #include "systems.h"
 #include "tcp_echo.h"
 

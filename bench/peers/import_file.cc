@@ -3,8 +3,8 @@
 #include <array>
 #include <fstream>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 

@@ -8,8 +8,8 @@
 #include <string_view>
 
 #include "absl/strings/numbers.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "loopback.h"

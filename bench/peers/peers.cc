@@ -4,7 +4,7 @@
 #include <filesystem>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "comparison.h"
 #include "import_file.h"
 #include "point_documents.h"

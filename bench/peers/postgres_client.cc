@@ -2,7 +2,7 @@
 
 #include <postgresql/libpq-fe.h>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::bench {
 namespace {

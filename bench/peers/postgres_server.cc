@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "absl/strings/str_split.h"
-#include "common/process.h"
-#include "common/random.h"
-#include "common/status.h"
-#include "local_cluster/free_ports.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "postgres_client.h"
 #include "process_usage.h"
+#include "tools/local_cluster/free_ports.h"
 
 namespace terrane::bench {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "local_cluster/child_process.h"
+#include "tools/local_cluster/child_process.h"
 
 namespace terrane::bench {
 

@@ -1,4 +1,4 @@
-#include "common/status.h"
+#include "common/base/status.h"
 #include "postgres_client.h"
 #include "postgres_server.h"
 #include "postgres_tables.h"

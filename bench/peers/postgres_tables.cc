@@ -2,7 +2,7 @@
 
 #include <fstream>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 #include "point_documents.h"
 

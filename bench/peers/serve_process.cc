@@ -5,12 +5,12 @@
 #include <thread>
 #include <vector>
 
-#include "common/process.h"
-#include "common/random.h"
-#include "common/status.h"
-#include "local_cluster/free_ports.h"
-#include "local_cluster/health.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "process_usage.h"
+#include "tools/local_cluster/free_ports.h"
+#include "tools/local_cluster/health.h"
 
 namespace terrane::bench {
 namespace {

@@ -1,8 +1,8 @@
 #include <filesystem>
 
 #include "client/client.h"
-#include "common/status.h"
-#include "common/version.h"
+#include "common/base/status.h"
+#include "common/runtime/version.h"
 #include "document/builder.h"
 #include "mongo_connection.h"
 #include "point_documents.h"

@@ -1,1 +1,1 @@
-terrane_library(backup DEPS archive client streams)
+terrane_library(backup DEPS archive client)

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "common/crc32c.h"
-#include "common/status.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
 #include "document/json/json_dates.h"
 
 namespace terrane::tools {

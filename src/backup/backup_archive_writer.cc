@@ -2,8 +2,8 @@
 
 #include "backup/backup_archive.h"
 #include "backup/backup_folder.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 
 namespace terrane::tools {
 

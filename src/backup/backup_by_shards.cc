@@ -10,7 +10,7 @@
 #include "backup/backup_archive.h"
 #include "backup/backup_pieces.h"
 #include "backup/base_recorder.h"
-#include "common/units.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

@@ -8,9 +8,9 @@
 
 #include "backup/backup_archive.h"
 #include "backup/base_recorder.h"
-#include "common/hybrid_clock.h"
+#include "backup/change_reader.h"
+#include "common/base/hybrid_clock.h"
 #include "document/value.h"
-#include "streams/change_reader.h"
 
 namespace terrane::tools {
 namespace {

@@ -6,9 +6,9 @@
 #include <set>
 
 #include "absl/strings/str_format.h"
-#include "common/crc32c.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

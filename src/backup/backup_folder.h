@@ -8,10 +8,10 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "archive/backup_store.h"
-#include "archive/run_jobs.h"
-#include "archive/shard_files.h"
-#include "common/request_settings.h"
+#include "common/limits/request_settings.h"
+#include "storage/archive/backup_store.h"
+#include "storage/archive/run_jobs.h"
+#include "storage/archive/shard_files.h"
 #include "terrane/v1/backup.pb.h"
 
 namespace terrane::tools {

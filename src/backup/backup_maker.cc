@@ -12,9 +12,9 @@
 #include "backup/backup_prune.h"
 #include "backup/backup_writer.h"
 #include "backup/base_recorder.h"
-#include "common/feature_level.h"
-#include "common/periodic.h"
-#include "common/plural.h"
+#include "common/base/plural.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/periodic.h"
 #include "terrane/v1/access.pb.h"
 
 namespace terrane::tools {

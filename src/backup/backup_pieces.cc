@@ -9,7 +9,7 @@
 #include <string>
 #include <utility>
 
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 
 namespace terrane::tools {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "backup/backup_archive.h"
 #include "backup/backup_folder.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::tools {
 

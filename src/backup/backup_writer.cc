@@ -7,9 +7,9 @@
 
 #include "backup/backup_archive.h"
 #include "backup/backup_pieces.h"
-#include "common/clock.h"
-#include "common/crc32c.h"
-#include "common/units.h"
+#include "common/base/clock.h"
+#include "common/base/crc32c.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "backup/backup_archive.h"
-#include "streams/change_reader.h"
+#include "backup/change_reader.h"
 
 namespace terrane::tools {
 

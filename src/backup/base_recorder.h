@@ -7,7 +7,7 @@
 
 #include "backup/backup_archive_writer.h"
 #include "client/client.h"
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace terrane::tools {

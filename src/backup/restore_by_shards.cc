@@ -6,8 +6,8 @@
 #include <set>
 #include <utility>
 
-#include "common/key_range.h"
-#include "common/units.h"
+#include "common/base/key_range.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

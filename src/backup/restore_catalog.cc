@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 #include "document/value.h"
 

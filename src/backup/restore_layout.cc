@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::tools {
 

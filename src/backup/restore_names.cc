@@ -4,9 +4,9 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "backup/restore_part.h"
-#include "common/collection_name.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/collection_name.h"
 
 namespace terrane::tools {
 

@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_format.h"
 #include "backup/backup_archive.h"
-#include "common/collection_name.h"
-#include "common/crc32c.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
+#include "common/base/crc32c.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/limits/collection_name.h"
 
 namespace terrane::tools {
 namespace {

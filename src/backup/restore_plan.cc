@@ -8,10 +8,10 @@
 
 #include "backup/backup_archive.h"
 #include "backup/restore_catalog.h"
-#include "common/plural.h"
-#include "common/status.h"
-#include "common/suggest.h"
-#include "common/units.h"
+#include "common/base/plural.h"
+#include "common/base/status.h"
+#include "common/base/suggest.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

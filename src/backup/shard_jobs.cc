@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "common/random.h"
-#include "common/units.h"
+#include "common/base/random.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

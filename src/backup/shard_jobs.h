@@ -12,7 +12,7 @@
 
 #include "backup/backup_folder.h"
 #include "client/client.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::tools {
 

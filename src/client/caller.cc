@@ -3,9 +3,9 @@
 #include <thread>
 
 #include "absl/strings/numbers.h"
-#include "common/endpoint.h"
-#include "rpc/address_map.h"
-#include "rpc/diagnosis.h"
+#include "common/base/endpoint.h"
+#include "net/rpc/address_map.h"
+#include "net/rpc/diagnosis.h"
 
 namespace terrane::client {
 namespace {

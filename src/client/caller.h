@@ -15,17 +15,17 @@
 
 #include "client/client.h"
 #include "client/login.h"
-#include "common/clock.h"
-#include "common/hybrid_clock.h"
-#include "common/timer.h"
-#include "frames/blocking_client.h"
-#include "frames/methods.h"
-#include "rpc/channel.h"
-#include "rpc/longest_wait.h"
-#include "rpc/retry_id_lifetime.h"
-#include "rpc/retry_policy.h"
-#include "rpc/status.h"
-#include "rpc/unary.h"
+#include "common/base/clock.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/timer.h"
+#include "net/frames/blocking_client.h"
+#include "net/frames/methods.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/longest_wait.h"
+#include "net/rpc/retry_id_lifetime.h"
+#include "net/rpc/retry_policy.h"
+#include "net/rpc/status.h"
+#include "net/rpc/unary.h"
 
 namespace terrane::client {
 

@@ -8,8 +8,8 @@
 #include "client/session.h"
 #include "client/steps.h"
 #include "client/transaction_calls.h"
-#include "common/endpoint.h"
-#include "rpc/any_method.h"
+#include "common/base/endpoint.h"
+#include "net/rpc/any_method.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
 

@@ -36,7 +36,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/documents.pb.h"
 #include "terrane/v1/transactions.pb.h"

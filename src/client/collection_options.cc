@@ -1,9 +1,9 @@
 #include "client/collection_options.h"
 
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
-#include "rpc/any_method.h"
+#include "net/rpc/any_method.h"
 
 namespace terrane::client {
 namespace {

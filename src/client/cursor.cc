@@ -7,7 +7,7 @@
 
 #include "document/builder.h"
 #include "document/pipeline_target.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
 namespace terrane::client {

@@ -5,8 +5,8 @@
 #include <thread>
 #include <utility>
 
-#include "common/polling.h"
-#include "common/status.h"
+#include "common/base/polling.h"
+#include "common/base/status.h"
 
 namespace terrane::client {
 

@@ -1,10 +1,10 @@
 #include "client/login.h"
 
 #include "absl/strings/escaping.h"
-#include "common/status.h"
-#include "rpc/any_method.h"
-#include "rpc/scram.h"
-#include "rpc/unary.h"
+#include "common/base/status.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/scram.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/access.pb.h"
 
 namespace terrane::client {

@@ -10,8 +10,8 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "common/clock.h"
-#include "rpc/status.h"
+#include "common/base/clock.h"
+#include "net/rpc/status.h"
 
 namespace terrane::client {
 

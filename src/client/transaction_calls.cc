@@ -3,7 +3,7 @@
 #include <thread>
 
 #include "client/session.h"
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "terrane/v1/transactions.grpc.pb.h"
 
 namespace terrane::client {

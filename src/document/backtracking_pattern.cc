@@ -6,8 +6,8 @@
 #include <array>
 #include <string>
 
-#include "common/error_kind.h"
-#include "common/mistake.h"
+#include "common/base/error_kind.h"
+#include "common/base/mistake.h"
 #include "document/regex_pattern.h"
 #include "document/work_meter.h"
 

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/backtracking_pattern.h"
 #include "document/builder.h"
 #include "document/collation.h"

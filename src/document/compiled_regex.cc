@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <list>
 
-#include "common/status.h"
-#include "common/utf8.h"
+#include "common/base/status.h"
+#include "common/base/utf8.h"
 #include "document/work_meter.h"
 
 namespace terrane::document {

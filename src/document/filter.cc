@@ -4,8 +4,8 @@
 #include <cmath>
 #include <map>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/filter/expression_errors.h"
 #include "document/filter/filter_node.h"

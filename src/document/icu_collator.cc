@@ -8,7 +8,7 @@
 #include <span>
 #include <vector>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 

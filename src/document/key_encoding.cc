@@ -4,7 +4,7 @@
 #include <cmath>
 #include <limits>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
 #include "document/number.h"

@@ -8,7 +8,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/strip.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 #if __has_include(<unicode/uvernum.h>)
 #include <unicode/uvernum.h>

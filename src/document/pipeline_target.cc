@@ -2,8 +2,8 @@
 
 #include <iterator>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 
 namespace terrane::document {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/status.h"
-#include "common/strings.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/filter/filter_node.h"

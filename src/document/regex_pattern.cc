@@ -7,7 +7,7 @@
 #include <map>
 
 #include "absl/strings/str_replace.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/utf8.h"
 
 namespace terrane::document {

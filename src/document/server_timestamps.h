@@ -14,7 +14,7 @@ namespace terrane::document {
 
 inline constexpr uint64_t kHybridSecond = uint64_t{1000} << 16;
 
-// Keeps the order of hybrid times (common/hybrid_clock.h). Different times give different timestamps.
+// Keeps the order of hybrid times (common/base/hybrid_clock.h). Different times give different timestamps.
 inline Value TimestampOf(uint64_t time) {
   return Value::Timestamp(static_cast<uint32_t>(time / kHybridSecond), static_cast<uint32_t>(time % kHybridSecond));
 }

@@ -6,7 +6,7 @@
 #include <charconv>
 
 #include "absl/strings/escaping.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
 #include "document/extended_json.h"

@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/filter.h"
 #include "document/value.h"
 

@@ -5,8 +5,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "common/hex.h"
-#include "common/status.h"
+#include "common/base/hex.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 
 namespace terrane::document {

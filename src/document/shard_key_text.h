@@ -5,7 +5,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/shard_key.h"
 
 namespace terrane::document {

@@ -5,8 +5,8 @@
 #include <span>
 
 #include "absl/container/inlined_vector.h"
-#include "common/mistake.h"
-#include "common/status.h"
+#include "common/base/mistake.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"

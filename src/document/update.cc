@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/backtracking_pattern.h"
 #include "document/builder.h"
 #include "document/update/update_plan.h"

@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "common/utf8.h"
+#include "common/base/utf8.h"
 
 namespace terrane::document {
 

@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/container/inlined_vector.h"
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/element_scan.h"
 #include "document/limits.h"

@@ -1,7 +1,7 @@
 #include "document/validator.h"
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/backtracking_pattern.h"
 #include "document/broken_rules.h"
 #include "document/filter/expression_errors.h"

@@ -1,1 +1,1 @@
-terrane_library(metadata DEPS access health replication document query routing migration balancer node_planner)
+terrane_library(metadata DEPS access health replication document pipeline routing migration balancer node_planner)

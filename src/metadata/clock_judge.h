@@ -1,4 +1,4 @@
-// Answers Metadata.CompareClocks: holds a poll of clocks for each term in which this node leads (common/clock_poll.h).
+// Answers Metadata.CompareClocks: holds a poll of clocks for each term in which this node leads (common/runtime/clock_poll.h).
 #pragma once
 
 #include <cstdint>
@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "absl/status/status.h"
-#include "common/clock_poll.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
+#include "common/runtime/clock_poll.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {

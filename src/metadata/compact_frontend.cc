@@ -3,11 +3,11 @@
 #include <future>
 #include <map>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
-#include "rpc/any_method.h"
-#include "rpc/unary.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::metadata {

@@ -2,8 +2,8 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "rpc/channel.h"
+#include "common/base/clock.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

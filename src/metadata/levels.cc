@@ -4,9 +4,9 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
-#include "common/feature_level.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "metadata/node.h"
 
 namespace terrane::metadata {

@@ -1,4 +1,4 @@
-// Which feature levels the processes of the cluster know, and the end of an upgrade (common/feature_level.h).
+// Which feature levels the processes of the cluster know, and the end of an upgrade (common/limits/feature_level.h).
 #pragma once
 
 #include <cstdint>
@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/process_levels.h"
+#include "common/base/clock.h"
+#include "common/limits/process_levels.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

@@ -1,9 +1,9 @@
 #include "metadata/node.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/state/command_level.h"
 #include "metadata/waiting.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 

@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/feature_level.h"
-#include "common/random.h"
+#include "common/base/clock.h"
+#include "common/base/random.h"
+#include "common/limits/feature_level.h"
 #include "metadata/catalog/entry_passes.h"
 #include "metadata/clock_judge.h"
 #include "metadata/nodes/node_registry.h"
@@ -23,8 +23,8 @@
 #include "metadata/stream_readers.h"
 #include "migration/metadata_gateway.h"
 #include "migration/shard_gateway.h"
-#include "replication/replicated_log.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
+#include "raft/replication/replicated_log.h"
 
 namespace terrane::metadata {
 

@@ -1,11 +1,11 @@
 #include "metadata/node_changes.h"
 
-#include "common/endpoint.h"
-#include "common/status.h"
+#include "common/base/endpoint.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
 #include "metadata/waiting.h"
-#include "replication/member_change.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
+#include "raft/replication/member_change.h"
 
 namespace terrane::metadata {
 

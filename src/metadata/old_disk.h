@@ -1,6 +1,6 @@
 // Recognizes an old copy of the metadata on the disk of a node that has no peers.
 //
-// Peers would recognize it (replication/identity.h). The only voter asks the shards instead: ids of copies and moves only
+// Peers would recognize it (raft/replication/identity.h). The only voter asks the shards instead: ids of copies and moves only
 // grow, so a shard that knows an id which this node has never issued proves that the node's disk is an old copy. Shards
 // store those ids in their logs anyway. Without this check, a machine whose disk was put back would serve chunks that
 // have moved away since.
@@ -14,9 +14,9 @@
 #include <thread>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "metadata/state/state.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::metadata {

@@ -4,9 +4,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
-#include "common/endpoint.h"
-#include "common/feature_level.h"
-#include "common/strings.h"
+#include "common/base/endpoint.h"
+#include "common/base/strings.h"
+#include "common/limits/feature_level.h"
 
 namespace terrane::metadata {
 namespace {

@@ -1,7 +1,7 @@
 #include "metadata/range_text.h"
 
 #include "absl/strings/str_replace.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/shard_key_text.h"
 #include "migration/ranges.h"
 

@@ -1,8 +1,8 @@
 #include "metadata/replica_frontend.h"
 
-#include "common/status.h"
-#include "rpc/leader_client.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/leader_client.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::metadata {

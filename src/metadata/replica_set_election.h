@@ -6,7 +6,7 @@
 #include <set>
 #include <string>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {

@@ -3,18 +3,18 @@
 #include <charconv>
 
 #include "absl/strings/str_join.h"
-#include "access/login_mode.h"
-#include "balancer/policy.h"
-#include "common/certificate_setting.h"
-#include "common/compatibility.h"
-#include "common/region_names.h"
-#include "common/request_settings.h"
-#include "common/status.h"
-#include "common/suggest.h"
+#include "cluster/access/login_mode.h"
+#include "common/base/status.h"
+#include "common/base/suggest.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/compatibility.h"
+#include "common/limits/region_names.h"
+#include "common/limits/request_settings.h"
+#include "metadata/balancer/policy.h"
 #include "metadata/health/last_backup.h"
+#include "metadata/node_planner/policy.h"
 #include "migration/coordinator.h"
 #include "migration/stages.h"
-#include "node_planner/policy.h"
 
 namespace terrane::metadata {
 namespace {

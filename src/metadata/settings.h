@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "node_planner/policy.h"
+#include "metadata/node_planner/policy.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

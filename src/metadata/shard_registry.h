@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {

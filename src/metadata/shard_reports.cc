@@ -7,11 +7,11 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::metadata {

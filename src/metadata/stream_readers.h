@@ -6,7 +6,7 @@
 #include <map>
 #include <mutex>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::metadata {
 

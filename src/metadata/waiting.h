@@ -6,7 +6,7 @@
 #include <mutex>
 #include <optional>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::metadata {
 

@@ -1,6 +1,6 @@
 #include "migration/coordinator.h"
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 #include "migration/coordinator_loop.h"
 
 namespace terrane::migration {

@@ -17,8 +17,8 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/ids.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
 #include "migration/limits.h"
 #include "migration/metadata_gateway.h"
 #include "migration/shard_gateway.h"

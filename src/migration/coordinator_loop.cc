@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-#include "common/status.h"
-#include "common/strings.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
+#include "common/runtime/logging.h"
 #include "migration/coordinator.h"
 
 namespace terrane::migration {

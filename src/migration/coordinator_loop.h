@@ -13,9 +13,9 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/ids.h"
-#include "common/timer.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
+#include "common/runtime/timer.h"
 #include "migration/coordinator.h"
 #include "migration/metadata_gateway.h"
 #include "migration/move_queue.h"

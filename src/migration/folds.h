@@ -6,7 +6,7 @@
 
 #include <cstdint>
 
-#include "common/fold_limits.h"
+#include "common/limits/fold_limits.h"
 #include "migration/stages.h"
 #include "terrane/v1/metadata_state.pb.h"
 

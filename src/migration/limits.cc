@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/numbers.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::migration {
 

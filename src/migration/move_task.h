@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 #include "migration/next_step.h"
 #include "terrane/v1/cluster.pb.h"
 

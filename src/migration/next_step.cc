@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {

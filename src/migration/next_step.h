@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "migration/limits.h"
 #include "migration/pause.h"
 #include "migration/stages.h"

@@ -1,7 +1,7 @@
 // Converts key ranges between protobuf and common/key_range.h. Pure.
 #pragma once
 
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::migration {

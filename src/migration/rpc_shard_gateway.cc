@@ -6,10 +6,10 @@
 #include <map>
 #include <mutex>
 
-#include "common/executor.h"
-#include "common/status.h"
-#include "rpc/leader_tracker.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "common/runtime/executor.h"
+#include "net/rpc/leader_tracker.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::migration {

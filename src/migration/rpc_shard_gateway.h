@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "migration/shard_gateway.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 
 namespace terrane::migration {
 

@@ -1,6 +1,6 @@
 // PLANNED, PREPARING, COPYING and CATCHING_UP. No request waits for these stages. To undo them, only a pin and a copy
 // that serves nothing must be removed.
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {

@@ -2,7 +2,7 @@
 // however long that takes. Nothing is given up or undone here.
 #include <algorithm>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {

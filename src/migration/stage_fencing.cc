@@ -3,10 +3,10 @@
 // (G) at the same time. Then the move is committed. So only three syncs follow one another.
 #include <algorithm>
 
-#include "common/status.h"
-#include "common/strings.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
 #include "migration/stage_steps.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::migration {
 

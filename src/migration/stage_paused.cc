@@ -1,6 +1,6 @@
 // A move that an operator has paused. It proposes nothing, so neither silence nor refusals end it. The shards do not store
 // the pause: each poll tells the target, because its leader may change, and an older step may arrive late.
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <cmath>
 
-#include "common/strings.h"
-#include "common/transaction_limits.h"
+#include "common/base/strings.h"
+#include "common/limits/transaction_limits.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {

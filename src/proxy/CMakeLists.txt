@@ -1,1 +1,1 @@
-terrane_library(proxy DEPS document query routing health access proto_services)
+terrane_library(proxy DEPS document pipeline routing health access proto_services)

@@ -3,7 +3,7 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "proxy/adapters/api_writes.h"
 #include "proxy/pipeline/distinct_pipeline.h"
 #include "proxy/read/find_plan.h"

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string_view>
 
-#include "frames/methods.h"
+#include "net/frames/methods.h"
 #include "proxy/read/find_stream.h"
 #include "terrane/v1/documents.pb.h"
 #include "terrane/v1/shard.pb.h"

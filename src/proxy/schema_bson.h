@@ -1,9 +1,9 @@
 // Collections and their changes as MongoDB writes them, for drivers and for the events of change streams. Pure.
 #pragma once
 
+#include "cluster/routing/chunk_map.h"
 #include "document/builder.h"
 #include "document/schema_specs.h"
-#include "routing/chunk_map.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::proxy {

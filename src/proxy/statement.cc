@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "net/rpc/retry_id_lifetime.h"
 #include "proxy/route/replaced.h"
-#include "rpc/retry_id_lifetime.h"
 
 namespace terrane::proxy {
 

@@ -7,11 +7,11 @@
 #include <memory>
 #include <string>
 
-#include "common/budget.h"
-#include "common/clock.h"
-#include "common/executor.h"
-#include "common/feature_level.h"
-#include "common/hybrid_clock.h"
+#include "common/base/clock.h"
+#include "common/base/hybrid_clock.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/budget.h"
+#include "common/runtime/executor.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/name_changes.h"
 #include "proxy/route/routed_call.h"

@@ -34,7 +34,7 @@
 #include <variant>
 #include <vector>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "raft/disk_watch.h"
 #include "raft/log_view.h"
 #include "raft/progress.h"

@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <utility>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::raft {
 

@@ -14,8 +14,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/ids.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
 
 namespace terrane::raft {
 

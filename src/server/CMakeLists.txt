@@ -1,11 +1,9 @@
 # Mains and wiring: the only place that knows everybody.
-file(MAKE_DIRECTORY ${TERRANE_INCLUDE_ROOT}/server)
-file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR} ${TERRANE_INCLUDE_ROOT}/server/server SYMBOLIC)
 add_library(server_main STATIC advertise.cc background.cc certificate_watch.cc first_admin.cc http_port.cc open_files.cc
             process_metrics.cc protobuf_log.cc request_memory.cc server_main.cc service_manager.cc start_again.cc
             rotation_signal.cc test_disk.cc)
 terrane_whole(server_main)
-target_include_directories(server_main PUBLIC ${TERRANE_INCLUDE_ROOT}/server)
+terrane_publish_headers(server_main)
 target_link_libraries(server_main PUBLIC access common geo replication rpc text version web)
 terrane_precompiled(server_main)
 if(NOT TERRANE_SANITIZE)

@@ -11,9 +11,9 @@
 
 #include <memory>
 
-#include "common/endpoint.h"
-#include "common/status.h"
-#include "rpc/address_map.h"
+#include "common/base/endpoint.h"
+#include "common/base/status.h"
+#include "net/rpc/address_map.h"
 
 namespace terrane::server {
 namespace {

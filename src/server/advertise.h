@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "rpc/credentials.h"
+#include "net/rpc/credentials.h"
 
 namespace terrane::server {
 

@@ -8,8 +8,8 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "common/logging.h"
-#include "common/process.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/process.h"
 
 namespace terrane::server {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/logging.h"
-#include "common/time_text.h"
+#include "common/base/time_text.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server {
 namespace {

@@ -6,9 +6,9 @@
 #include <memory>
 #include <optional>
 
-#include "common/metrics.h"
-#include "common/timer.h"
-#include "rpc/renewing_tls.h"
+#include "common/runtime/metrics.h"
+#include "common/runtime/timer.h"
+#include "net/rpc/renewing_tls.h"
 
 namespace terrane::server {
 

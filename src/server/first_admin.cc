@@ -2,9 +2,9 @@
 
 #include <cstdlib>
 
-#include "access/passwords.h"
-#include "common/process.h"
-#include "common/status.h"
+#include "cluster/access/passwords.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 
 namespace terrane::server {
 namespace {

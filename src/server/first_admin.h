@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/command_line.h"
+#include "common/runtime/command_line.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::server {

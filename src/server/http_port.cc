@@ -5,9 +5,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/metrics.h"
-#include "web/host_names.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/metrics.h"
+#include "net/web/host_names.h"
 
 namespace terrane::server {
 namespace {

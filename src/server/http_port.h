@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "net/web/http_server.h"
 #include "server/server_main.h"
-#include "web/http_server.h"
 
 namespace terrane::server {
 

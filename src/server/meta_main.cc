@@ -1,7 +1,7 @@
 // terrane-meta: one node of the chunk metadata service.
-#include "common/version.h"
+#include "common/runtime/version.h"
 #include "metadata/server/server.h"
-#include "replication/planned_stop.h"
+#include "raft/replication/planned_stop.h"
 #include "server/first_admin.h"
 #include "server/request_memory.h"
 #include "server/server_main.h"

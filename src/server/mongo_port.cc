@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/logging.h"
-#include "common/version.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/version.h"
 
 namespace terrane::server {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <string>
 
-#include "mongo/gateway.h"
+#include "proxy/mongo/gateway.h"
 #include "server/server_main.h"
 
 namespace terrane::server {

@@ -1,12 +1,12 @@
 // terrane-node: metadata service, one shard and a proxy in one process. `terrane serve` runs it.
 #include <unistd.h>
 
-#include "common/version.h"
-#include "node/node.h"
+#include "common/runtime/version.h"
 #include "server/advertise.h"
 #include "server/background.h"
 #include "server/first_admin.h"
 #include "server/mongo_port.h"
+#include "server/node/node.h"
 #include "server/proxy_limits.h"
 #include "server/request_memory.h"
 #include "server/server_main.h"

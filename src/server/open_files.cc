@@ -2,7 +2,7 @@
 
 #include <sys/resource.h>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server {
 namespace {

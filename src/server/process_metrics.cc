@@ -6,8 +6,8 @@
 #include <filesystem>
 #include <fstream>
 
-#include "common/clock.h"
-#include "common/version.h"
+#include "common/base/clock.h"
+#include "common/runtime/version.h"
 
 namespace terrane::server {
 namespace {

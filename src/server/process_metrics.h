@@ -3,7 +3,7 @@
 
 #include <string_view>
 
-#include "common/metrics.h"
+#include "common/runtime/metrics.h"
 
 namespace terrane::server {
 

@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "common/clock.h"
-#include "common/logging.h"
+#include "common/base/clock.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server {
 namespace {

@@ -1,10 +1,10 @@
 // Settings and parts of a proxy that do not depend on whether it has a process of its own.
 #pragma once
 
-#include "access/guard.h"
-#include "common/command_line.h"
-#include "common/machine_memory.h"
-#include "console/console.h"
+#include "cluster/access/guard.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/machine_memory.h"
+#include "proxy/console/console.h"
 #include "proxy/server/server.h"
 #include "server/server_main.h"
 

@@ -1,6 +1,6 @@
 #include "server/proxy_program.h"
 
-#include "common/version.h"
+#include "common/runtime/version.h"
 #include "server/mongo_port.h"
 #include "server/proxy_limits.h"
 #include "server/request_memory.h"

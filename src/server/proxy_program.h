@@ -1,7 +1,7 @@
 // All of terrane-proxy but its main function.
 #pragma once
 
-#include "mongo/gateway.h"
+#include "proxy/mongo/gateway.h"
 
 namespace terrane::server {
 

@@ -9,8 +9,8 @@
 #include <array>
 #include <sstream>
 
-#include "common/machine_memory.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
+#include "common/runtime/machine_memory.h"
 #include "document/work_meter.h"
 
 namespace terrane::server {

@@ -3,8 +3,8 @@
 #include <signal.h>
 #include <unistd.h>
 
-#include "common/log_control.h"
-#include "common/logging.h"
+#include "common/runtime/log_control.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server {
 namespace {

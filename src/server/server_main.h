@@ -10,13 +10,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/command_line.h"
-#include "common/feature_level.h"
-#include "common/process.h"
-#include "common/status.h"
-#include "replication/replicated_log.h"
-#include "rpc/credentials.h"
-#include "web/http.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/process.h"
+#include "net/rpc/credentials.h"
+#include "net/web/http.h"
+#include "raft/replication/replicated_log.h"
 
 namespace terrane::server {
 

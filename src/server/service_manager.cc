@@ -8,7 +8,7 @@
 #include <cstdlib>
 #include <string_view>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server {
 

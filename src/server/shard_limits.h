@@ -4,10 +4,10 @@
 #include <algorithm>
 #include <string>
 
-#include "common/command_line.h"
-#include "common/machine_cores.h"
-#include "common/status.h"
-#include "common/store_memory.h"
+#include "common/base/status.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/machine_cores.h"
+#include "common/runtime/store_memory.h"
 #include "shard/server/server.h"
 #include "storage/store.h"
 

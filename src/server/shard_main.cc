@@ -1,7 +1,7 @@
 // terrane-shard: one replica of one shard.
-#include "common/clock_at_rate.h"
-#include "common/version.h"
-#include "replication/planned_stop.h"
+#include "common/runtime/clock_at_rate.h"
+#include "common/runtime/version.h"
+#include "raft/replication/planned_stop.h"
 #include "server/request_memory.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "common/logging.h"
-#include "common/process.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/process.h"
 
 namespace terrane::server {
 

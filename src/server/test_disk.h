@@ -7,8 +7,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/command_line.h"
-#include "common/disk_faults.h"
+#include "common/runtime/command_line.h"
+#include "common/runtime/disk_faults.h"
 
 namespace terrane::server {
 

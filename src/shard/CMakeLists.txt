@@ -1,1 +1,1 @@
-terrane_library(shard DEPS archive transfer replication health document query search routing)
+terrane_library(shard DEPS archive transfer replication health document pipeline planner routing)

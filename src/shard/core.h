@@ -8,19 +8,19 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "common/call_counter.h"
-#include "common/clock.h"
-#include "common/executor.h"
-#include "common/histogram.h"
-#include "common/scheduler.h"
-#include "common/timer.h"
+#include "common/base/clock.h"
+#include "common/base/histogram.h"
+#include "common/runtime/call_counter.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/scheduler.h"
+#include "common/runtime/timer.h"
+#include "migration/transfer/read_samples.h"
 #include "shard/load_meter.h"
 #include "shard/state/applier.h"
 #include "shard/state/early_writes.h"
 #include "shard/state/latches.h"
 #include "shard/state/proposer.h"
 #include "storage/store.h"
-#include "transfer/read_samples.h"
 
 namespace terrane::shard {
 

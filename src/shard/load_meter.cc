@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/random.h"
-#include "ownership/convert.h"
+#include "common/base/random.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

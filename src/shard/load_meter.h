@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/clock.h"
-#include "ownership/ownership.h"
+#include "common/base/clock.h"
+#include "migration/ownership/ownership.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

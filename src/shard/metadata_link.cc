@@ -3,8 +3,8 @@
 #include <atomic>
 #include <utility>
 
-#include "rpc/address_map.h"
-#include "rpc/leader_client.h"
+#include "net/rpc/address_map.h"
+#include "net/rpc/leader_client.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::shard {

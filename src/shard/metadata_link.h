@@ -7,9 +7,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/ids.h"
-#include "rpc/channel.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::shard {

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "common/hybrid_clock.h"
-#include "common/status.h"
-#include "common/time_text.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/base/time_text.h"
 
 namespace terrane::shard {
 namespace {

@@ -1,8 +1,8 @@
 #include "shard/request_gate.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/key_encoding.h"
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -7,9 +7,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
-#include "ownership/ownership.h"
-#include "routing/resume_key.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/key_range.h"
+#include "migration/ownership/ownership.h"
 #include "shard/core.h"
 #include "terrane/v1/common.pb.h"
 

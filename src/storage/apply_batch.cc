@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/range_iterator.h"
 #include "storage/views.h"
 #include "storage/written_values.h"

@@ -12,8 +12,8 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "storage/read_view.h"
 
 namespace terrane::storage {

@@ -5,8 +5,8 @@
 #include <thread>
 
 #include "absl/strings/numbers.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 #include "storage/inspect.h"
 
 namespace terrane::storage {

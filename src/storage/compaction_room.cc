@@ -4,7 +4,7 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/inspect.h"
 
 namespace terrane::storage {

@@ -9,8 +9,8 @@
 #include <unordered_set>
 
 #include "absl/status/statusor.h"
-#include "common/core_stripes.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
+#include "common/runtime/core_stripes.h"
 #include "storage/read_view.h"
 
 namespace terrane::storage {

@@ -1,5 +1,5 @@
 // Cursors: RocksDB iterators with bounds that split each key into its parts.
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/range_iterator.h"
 

@@ -13,8 +13,8 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "storage/copy_partitioner.h"
 #include "storage/disk_env.h"
 #include "storage/disk_watch.h"

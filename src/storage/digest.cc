@@ -6,7 +6,7 @@
 #include <cstring>
 
 #include "absl/strings/str_format.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::storage {

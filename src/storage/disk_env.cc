@@ -1,8 +1,8 @@
 #include "storage/disk_env.h"
 
-#include "common/directories.h"
-#include "common/gradual_delete.h"
-#include "common/status.h"
+#include "common/base/directories.h"
+#include "common/base/status.h"
+#include "common/runtime/gradual_delete.h"
 #include "storage/database.h"
 #include "storage/read_errors.h"
 

@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "common/disk_faults.h"
+#include "common/runtime/disk_faults.h"
 #include "storage/read_errors.h"
 #include "storage/store_disk.h"
 

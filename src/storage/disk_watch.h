@@ -9,7 +9,7 @@
 #include <mutex>
 #include <utility>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace rocksdb {
 class FileSystem;

@@ -14,8 +14,8 @@
 #include <system_error>
 #include <utility>
 
-#include "common/gradual_delete.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/gradual_delete.h"
 #include "storage/joined.h"
 #include "storage/views.h"
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/sorted_runs.h"
+#include "common/base/sorted_runs.h"
 
 namespace terrane::storage {
 

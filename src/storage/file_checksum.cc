@@ -8,7 +8,7 @@
 #include <charconv>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/views.h"
 
 namespace terrane::storage {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <map>
 
-#include "common/disk.h"
-#include "common/status.h"
+#include "common/base/disk.h"
+#include "common/base/status.h"
 #include "storage/range_iterator.h"
 #include "storage/store_disk.h"
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/copy_partitioner.h"
 #include "storage/inspect.h"
 #include "storage/range_iterator.h"

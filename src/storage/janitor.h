@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "storage/copy_references.h"
 #include "storage/database.h"
 #include "storage/rare_flush.h"

@@ -19,8 +19,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 
 namespace terrane::storage {
 

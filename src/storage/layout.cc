@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "common/disk.h"
-#include "common/status.h"
+#include "common/base/disk.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/disk_env.h"
 #include "storage/views.h"

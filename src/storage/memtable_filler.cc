@@ -5,7 +5,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/side_by_side.h"
+#include "common/runtime/side_by_side.h"
 #include "storage/database.h"
 #include "storage/memtable_order.h"
 

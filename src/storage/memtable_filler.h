@@ -12,7 +12,7 @@
 #include <memory>
 #include <vector>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 
 namespace terrane::storage {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/byte_patch.h"
-#include "common/status.h"
+#include "common/base/byte_patch.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/range_iterator.h"
 

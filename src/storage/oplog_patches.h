@@ -1,6 +1,6 @@
 // Internal: stores an oplog entry as a patch of an earlier, whole one, its base. Readers get the whole entry.
 //
-//   family oplog   00 . position of the base (8) . patch (common/byte_patch.h). No whole entry begins with 00
+//   family oplog   00 . position of the base (8) . patch (common/base/byte_patch.h). No whole entry begins with 00
 //   family state   _oplog_base/<position of a base (8)>: the position of its last patch (8)
 //
 // The store deletes a base only after it has trimmed the last patch of it. Readers cannot ask for a trimmed base.
@@ -15,7 +15,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 namespace terrane::storage {
 

@@ -5,8 +5,8 @@
 #include <optional>
 #include <utility>
 
-#include "common/scheduler.h"
-#include "common/side_by_side.h"
+#include "common/runtime/scheduler.h"
+#include "common/runtime/side_by_side.h"
 #include "storage/keys.h"
 #include "storage/range_iterator.h"
 

@@ -1,7 +1,7 @@
 // Internal: does the reads of a PrefetchList.
 #pragma once
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 #include "storage/database.h"
 #include "storage/prefetch_list.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <bit>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
 #include "storage/inspect.h"

@@ -2,8 +2,8 @@
 // requests feel. So on a busy store, a series of moves shares its flushes.
 #pragma once
 
-#include "common/clock.h"
-#include "common/status.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 
 namespace terrane::storage {

@@ -6,7 +6,7 @@
 #include <mutex>
 #include <thread>
 
-#include "common/machine_cores.h"
+#include "common/runtime/machine_cores.h"
 #include "storage/database.h"
 #include "storage/disk_watch.h"
 

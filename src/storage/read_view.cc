@@ -2,7 +2,7 @@
 
 #include <array>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/disk_watch.h"
 #include "storage/prefetch.h"

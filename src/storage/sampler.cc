@@ -4,8 +4,8 @@
 #include <map>
 #include <set>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 
 namespace terrane::storage {
 namespace {

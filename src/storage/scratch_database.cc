@@ -9,7 +9,7 @@
 #include <cstring>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 
 namespace terrane::storage {

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <random>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/disk_env.h"
 #include "storage/file_checksum.h"
 #include "storage/views.h"

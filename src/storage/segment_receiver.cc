@@ -4,7 +4,7 @@
 
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/disk_env.h"
 #include "storage/segment.h"
 #include "storage/views.h"

@@ -13,10 +13,10 @@
 #include <map>
 #include <mutex>
 
-#include "common/clock.h"
-#include "common/published.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "common/runtime/published.h"
 #include "storage/compaction.h"
 #include "storage/copy_references.h"
 #include "storage/database.h"

@@ -29,9 +29,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/executor.h"
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
+#include "common/runtime/executor.h"
 #include "storage/apply_batch.h"
 #include "storage/digest.h"
 #include "storage/read_view.h"

@@ -24,7 +24,7 @@ class StoreDisk {
   virtual std::optional<uint64_t> Room() { return std::nullopt; }
 };
 
-// A disk that fails by rules (common/disk_rules.h). Others may use the same rules.
+// A disk that fails by rules (common/runtime/disk_rules.h). Others may use the same rules.
 std::shared_ptr<StoreDisk> MakeDiskFaultStoreDisk(std::shared_ptr<DiskFaults> faults);
 
 }  // namespace terrane::storage

@@ -9,7 +9,7 @@
 #include <cerrno>
 #include <cstring>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/read_errors.h"
 

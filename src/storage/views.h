@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "storage/apply_batch.h"
 #include "storage/database.h"
 #include "storage/read_view.h"

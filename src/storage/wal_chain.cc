@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/database.h"
 
 namespace terrane::storage {

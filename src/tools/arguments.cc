@@ -7,9 +7,9 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
-#include "common/status.h"
-#include "common/suggest.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/suggest.h"
+#include "common/base/units.h"
 #include "tools/help_text.h"
 
 namespace terrane::tools {

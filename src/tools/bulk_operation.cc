@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/json/json_tokens.h"

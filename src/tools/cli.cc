@@ -7,8 +7,8 @@
 #include <iostream>
 
 #include "absl/strings/str_replace.h"
-#include "common/process.h"
-#include "common/version.h"
+#include "common/runtime/process.h"
+#include "common/runtime/version.h"
 #include "tools/cli_command.h"
 #include "tools/help_text.h"
 #include "tools/interrupt.h"

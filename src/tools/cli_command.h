@@ -22,11 +22,11 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "common/plural.h"
-#include "common/status.h"
+#include "common/base/plural.h"
+#include "common/base/status.h"
 #include "document/shard_key.h"
-#include "local_cluster/local_cluster.h"
 #include "tools/arguments.h"
+#include "tools/local_cluster/local_cluster.h"
 
 namespace terrane::tools {
 

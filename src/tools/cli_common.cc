@@ -3,14 +3,14 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
-#include "common/suggest.h"
-#include "common/units.h"
+#include "cluster/workload/filter_shape.h"
+#include "common/base/suggest.h"
+#include "common/base/units.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key_text.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "tools/cli_command.h"
-#include "workload/filter_shape.h"
 
 namespace terrane::tools {
 

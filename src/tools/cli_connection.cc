@@ -5,10 +5,10 @@
 #include <filesystem>
 #include <thread>
 
-#include "access/passwords.h"
-#include "common/process.h"
-#include "local_cluster/health.h"
+#include "cluster/access/passwords.h"
+#include "common/runtime/process.h"
 #include "tools/cli_command.h"
+#include "tools/local_cluster/health.h"
 #include "tools/prompt.h"
 
 namespace terrane::tools {

@@ -6,7 +6,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::tools {
 namespace {

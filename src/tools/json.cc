@@ -8,7 +8,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/extended_json.h"
 
 namespace terrane::tools {

@@ -6,12 +6,12 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
-#include "common/key_range.h"
-#include "common/plural.h"
-#include "common/progress.h"
-#include "common/strings.h"
-#include "common/time_text.h"
-#include "common/units.h"
+#include "common/base/key_range.h"
+#include "common/base/plural.h"
+#include "common/base/progress.h"
+#include "common/base/strings.h"
+#include "common/base/time_text.h"
+#include "common/base/units.h"
 
 namespace terrane::tools {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/plural.h"
-#include "common/strings.h"
+#include "common/base/plural.h"
+#include "common/base/strings.h"
 
 namespace terrane::tools {
 

@@ -4,7 +4,7 @@
 #include <cmath>
 
 #include "absl/strings/str_join.h"
-#include "common/plural.h"
+#include "common/base/plural.h"
 #include "tools/query_text.h"
 #include "tools/table.h"
 

@@ -4,7 +4,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::tools {
 

@@ -6,11 +6,11 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_replace.h"
-#include "common/hex.h"
-#include "common/random.h"
-#include "common/status.h"
-#include "common/units.h"
-#include "rpc/retry_id_lifetime.h"
+#include "common/base/hex.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "net/rpc/retry_id_lifetime.h"
 
 namespace terrane::tools {
 namespace {

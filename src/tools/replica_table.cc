@@ -2,8 +2,8 @@
 
 #include <cstdlib>
 
-#include "common/strings.h"
-#include "health/replica_views.h"
+#include "cluster/health/replica_views.h"
+#include "common/base/strings.h"
 #include "tools/table.h"
 
 namespace terrane::tools {

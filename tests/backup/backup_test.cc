@@ -13,8 +13,8 @@
 #include "backup/restore_catalog.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
-#include "common/crc32c.h"
-#include "common/strings.h"
+#include "common/base/crc32c.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 #include "support/fake_client.h"
 

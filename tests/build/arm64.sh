@@ -36,7 +36,7 @@ inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release -DTERRANE
   -DPKG_CONFIG_EXECUTABLE=/usr/bin/aarch64-linux-gnu-pkg-config
 inside ninja -C /build -j "$(nproc)" -k 0 installed document_test storage_test geo_test
 for folder in document storage geo; do
-  inside qemu-aarch64 "/build/tests/$folder/${folder}_test" --gtest_brief=1
+  inside qemu-aarch64 "/build/tests/bin/${folder}_test" --gtest_brief=1
 done
 
 work=$(mktemp -d "$root/tmp/nodes.XXXXXX")

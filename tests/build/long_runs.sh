@@ -30,12 +30,12 @@ for part in "$@"; do
       done
       ;;
     planted)
-      run ./dev build installed search_test
+      run ./dev build installed planner_test
       run ./dev test -L planted
       run tests/mutation/traps.py
       run tests/simulation/planted_system.sh
       run tests/soak/planted.sh
-      for folder in search cutover compare; do
+      for folder in storage/planner tools/cutover compare; do
         run env "PATH=$PATH${TERRANE_MONGODB:+:$TERRANE_MONGODB}" "tests/$folder/planted_mistakes.py" build/release
       done
       ;;
@@ -45,7 +45,7 @@ for part in "$@"; do
       run ./dev simulate --raft --seeds 10000
       run ./dev simulate --nodes --seeds 10000
       run ./dev simulate --nodes --seeds 10000 --regions
-      run env TERRANE_LONG=1 TERRANE_SEEDS=2000 ./dev test -R '^search_test\.PropertyTest|^shard_test\..*PowerCut'
+      run env TERRANE_LONG=1 TERRANE_SEEDS=2000 ./dev test -R '^planner_test\.PropertyTest|^shard_test\..*PowerCut'
       run env TERRANE_LONG=1 TERRANE_SEEDS=300000 ./dev test -R 'ExpressionProperty|MoveSimulation'
       run env TERRANE_FUZZ_SECONDS=120 ./dev test -R '^fuzz_test\.|DamagedFrames'
       ;;

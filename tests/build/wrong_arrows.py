@@ -5,38 +5,42 @@ fail."""
 import concurrent.futures
 import glob
 import os
+import re
 import subprocess
 import sys
 
 COMPILER, SOURCE, INCLUDES = sys.argv[1:]
 
+# A folder of src uses only itself and earlier ones.
+ORDER = ["common", "document", "net", "storage", "raft", "cluster", "migration", "client", "shard", "metadata", "proxy", "backup",
+         "tools", "server"]
 # Direct arrows; what they lead to is allowed too.
 ARROWS = {
     "common": [],
     "document": ["common"],
     "text": ["document"],
     "geo": ["document"],
-    "query": ["document"],
+    "pipeline": ["document"],
     "workload": ["document"],
     "routing": ["document"],
     "frames": ["common"],
     "rpc": ["frames"],
     "health": ["rpc"],
-    "access": ["rpc", "query", "workload"],
+    "access": ["rpc", "pipeline", "workload"],
     "web": ["rpc"],
     "raft": ["common"],
     "replication": ["raft", "rpc"],
     "storage": ["common"],
-    "search": ["document", "storage"],
+    "planner": ["document", "storage"],
     "ownership": ["storage", "rpc"],
     "transfer": ["ownership"],
     "archive": ["document"],
-    "shard": ["archive", "transfer", "health", "replication", "query", "search", "routing"],
+    "shard": ["archive", "transfer", "health", "replication", "pipeline", "planner", "routing"],
     "migration": ["rpc"],
     "balancer": ["common"],
     "node_planner": ["common"],
-    "metadata": ["replication", "migration", "balancer", "node_planner", "health", "access", "query", "routing"],
-    "proxy": ["query", "routing", "health", "access"],
+    "metadata": ["replication", "migration", "balancer", "node_planner", "health", "access", "pipeline", "routing"],
+    "proxy": ["pipeline", "routing", "health", "access"],
     "mongo": ["proxy"],
     "console": ["proxy", "web"],
     "client": ["document", "rpc"],
@@ -44,11 +48,11 @@ ARROWS = {
     "node": ["metadata", "shard", "proxy", "client", "local_cluster"],
     "formats": ["document"],
     "relational": ["document"],
-    "cutover": ["relational", "importer", "query", "access"],
-    "streams": ["client"],
-    "backup": ["archive", "streams"],
+    "cutover": ["relational", "importer", "pipeline", "access"],
+    "streams": ["backup"],
+    "backup": ["archive", "client"],
     "importer": ["client", "formats"],
-    "tools": ["local_cluster", "access", "cutover", "backup", "importer", "geo", "health"],
+    "tools": ["local_cluster", "access", "cutover", "streams", "importer", "geo", "health"],
 }
 # Named by the architecture as what must never be: roles do not include each other.
 NEVER = [("proxy", "shard"), ("shard", "proxy"), ("shard", "metadata"), ("proxy", "metadata"), ("client", "proxy"),
@@ -78,16 +82,34 @@ def preprocess(library, *headers):
 PUBLIC = {"storage": "storage/digest.h"}
 
 
+def folder_of(file):
+    """The folder of the library that has the file."""
+    folder = os.path.dirname(file)
+    return folder if os.path.exists(f"{SOURCE}/src/{folder}/CMakeLists.txt") else folder_of(folder)
+
+
+FILES = {}  # by the folder of their library
+for path in glob.glob("**/*.[hc]*", root_dir=f"{SOURCE}/src", recursive=True):
+    if path.endswith((".h", ".cc")):
+        FILES.setdefault(folder_of(path), []).append(path)
+FOLDERS = {os.path.basename(folder): folder for folder in FILES}
+
+
 def header_of(library):
     """One with few includes, to be quick: a wrong arrow is found at the first line anyway."""
-    headers = sorted(glob.glob(f"{SOURCE}/src/{library}/**/*.h", recursive=True), key=os.path.getsize)
-    return PUBLIC.get(library) or (os.path.relpath(headers[0], f"{SOURCE}/src") if headers else None)
+    headers = [file for file in FILES[FOLDERS[library]] if file.endswith(".h")]
+    return PUBLIC.get(library) or min(headers, key=lambda header: os.path.getsize(f"{SOURCE}/src/{header}"))
 
 
 built = set(os.listdir(INCLUDES))
 # src/server has the mains, which may include everything.
-folders = {entry.name for entry in os.scandir(f"{SOURCE}/src") if entry.is_dir()} - {"server"}
+folders = FOLDERS.keys() - {"server"}
 assert folders == built == ARROWS.keys(), f"these need a terrane_library and ARROWS: {(folders ^ built) | (folders ^ ARROWS.keys())}"
+assert sorted(entry.name for entry in os.scandir(f"{SOURCE}/src") if entry.is_dir()) == sorted(ORDER)
+for library, others in ARROWS.items():
+    for other in others:
+        user, used = (FOLDERS[name].split("/")[0] for name in (library, other))
+        assert ORDER.index(used) <= ORDER.index(user), f"{library} uses {other}, but src/{used} comes after src/{user}"
 cases = []  # library, header, allowed, what a refusal must say
 for library in sorted(built):
     for other in sorted(ARROWS):
@@ -100,6 +122,11 @@ for pair in NEVER:
     assert pair[1] not in reachable(pair[0]), pair
 
 wrong = []
+# The compiler first looks beside the including file, so a relative path would pass all arrows.
+for path in (path for files in FILES.values() for path in files):
+    with open(f"{SOURCE}/src/{path}") as source:
+        wrong += [f"src/{path} includes {header} by a relative path" for header in re.findall(r'^#include "(.*)"', source.read(), re.M)
+                  if os.path.exists(os.path.join(SOURCE, "src", os.path.dirname(path), header))]
 with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
     # The allowed headers of a library share most of their includes, so one run takes them all.
     for library in sorted(built):

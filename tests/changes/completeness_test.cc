@@ -4,7 +4,7 @@
 #include <map>
 
 #include "changes/stream_fixture.h"
-#include "common/random.h"
+#include "common/base/random.h"
 
 namespace terrane::testing {
 namespace {

@@ -1,7 +1,7 @@
 // What the events say, and where a stream begins and ends.
 #include "changes/stream_fixture.h"
 #include "client/transaction.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::testing {
 namespace {

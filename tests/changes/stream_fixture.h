@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "cluster/balanced_cluster.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "real_cluster/balanced_cluster.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace terrane::testing {

@@ -13,10 +13,10 @@
 #include <mutex>
 
 #include "document/builder.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
-#include "rpc/stream.h"
-#include "rpc/unary.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
+#include "net/rpc/stream.h"
+#include "net/rpc/unary.h"
 #include "support/certificates.h"
 #include "support/temp_directory.h"
 #include "support/time_limits.h"

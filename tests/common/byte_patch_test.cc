@@ -1,9 +1,9 @@
-#include "common/byte_patch.h"
+#include "common/base/byte_patch.h"
 
 #include <gtest/gtest.h>
 
-#include "common/random.h"
-#include "common/strings.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 
 namespace terrane {
 namespace {

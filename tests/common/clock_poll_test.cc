@@ -1,10 +1,10 @@
-#include "common/clock_poll.h"
+#include "common/runtime/clock_poll.h"
 
 #include <gtest/gtest.h>
 
 #include <vector>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane {
 namespace {

@@ -1,9 +1,9 @@
 // The time that a process uses, and how hybrid time runs when it is ahead of that.
-#include "common/cluster_clock.h"
+#include "common/runtime/cluster_clock.h"
 
 #include <gtest/gtest.h>
 
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
 
 namespace terrane {
 namespace {

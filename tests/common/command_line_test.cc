@@ -1,4 +1,4 @@
-#include "common/command_line.h"
+#include "common/runtime/command_line.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,8 +6,8 @@
 
 #include <filesystem>
 
-#include "common/process.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
+#include "common/runtime/process.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,4 +1,4 @@
-#include "common/directories.h"
+#include "common/base/directories.h"
 
 #include <gmock/gmock.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,4 +1,4 @@
-#include "common/disk_rules.h"
+#include "common/runtime/disk_rules.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -6,9 +6,9 @@
 #include <filesystem>
 #include <future>
 
-#include "common/disk_faults.h"
-#include "common/process.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/disk_faults.h"
+#include "common/runtime/process.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,9 +1,9 @@
-#include "common/endpoint.h"
+#include "common/base/endpoint.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane {
 namespace {

@@ -1,4 +1,4 @@
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>
@@ -9,7 +9,7 @@
 #include <latch>
 #include <thread>
 
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 #include "support/await.h"
 
 namespace terrane {

@@ -1,4 +1,4 @@
-#include "common/gradual_delete.h"
+#include "common/runtime/gradual_delete.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

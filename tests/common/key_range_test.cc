@@ -1,4 +1,4 @@
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 
 #include <gtest/gtest.h>
 

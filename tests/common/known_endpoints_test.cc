@@ -1,4 +1,4 @@
-#include "common/known_endpoints.h"
+#include "common/runtime/known_endpoints.h"
 
 #include <gtest/gtest.h>
 

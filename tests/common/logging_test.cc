@@ -1,12 +1,12 @@
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <filesystem>
 
-#include "common/ids.h"
-#include "common/process.h"
+#include "common/base/ids.h"
+#include "common/runtime/process.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,11 +1,11 @@
-#include "common/loop_thread.h"
+#include "common/runtime/loop_thread.h"
 
 #include <gtest/gtest.h>
 
 #include <atomic>
 #include <future>
 
-#include "common/periodic.h"
+#include "common/runtime/periodic.h"
 
 namespace terrane {
 namespace {

@@ -1,4 +1,4 @@
-#include "common/parts.h"
+#include "common/runtime/parts.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

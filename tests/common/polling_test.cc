@@ -1,4 +1,4 @@
-#include "common/polling.h"
+#include "common/base/polling.h"
 
 #include <gtest/gtest.h>
 

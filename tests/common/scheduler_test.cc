@@ -1,4 +1,4 @@
-#include "common/scheduler.h"
+#include "common/runtime/scheduler.h"
 
 #include <gmock/gmock.h>
 
@@ -6,8 +6,8 @@
 #include <future>
 #include <map>
 
-#include "common/long_turns.h"
-#include "common/machine_cores.h"
+#include "common/runtime/long_turns.h"
+#include "common/runtime/machine_cores.h"
 #include "support/await.h"
 
 namespace terrane {

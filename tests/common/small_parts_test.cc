@@ -5,10 +5,10 @@
 #include <set>
 #include <thread>
 
-#include "common/histogram.h"
-#include "common/process.h"
-#include "common/random.h"
-#include "common/units.h"
+#include "common/base/histogram.h"
+#include "common/base/random.h"
+#include "common/base/units.h"
+#include "common/runtime/process.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,4 +1,4 @@
-#include "common/start_number.h"
+#include "common/base/start_number.h"
 
 #include <gtest/gtest.h>
 

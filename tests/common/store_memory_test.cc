@@ -1,13 +1,13 @@
 // How much memory there is, and how much of it a store gets.
-#include "common/store_memory.h"
+#include "common/runtime/store_memory.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <fstream>
 
-#include "common/cgroup_limits.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/cgroup_limits.h"
 #include "support/temp_directory.h"
 
 namespace terrane {

@@ -1,8 +1,8 @@
-#include "common/utf8.h"
+#include "common/base/utf8.h"
 
 #include <gtest/gtest.h>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane {
 namespace {

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/strings/str_replace.h"
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_text.h"

@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/builder.h"
 #include "document/filter.h"
 #include "expressions.h"

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/expression/plain_numbers.h"
 #include "document/filter/filter_node.h"

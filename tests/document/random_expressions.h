@@ -8,7 +8,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/expression/expression_node.h"
 #include "document/value.h"

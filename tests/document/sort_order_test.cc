@@ -8,7 +8,7 @@
 #include <map>
 #include <numeric>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "documents.h"

@@ -2,8 +2,8 @@
 
 #include <gtest/gtest.h>
 
-#include "common/random.h"
-#include "common/strings.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 #include "documents.h"
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/update.h"
 #include "documents.h"

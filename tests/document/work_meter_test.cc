@@ -5,7 +5,7 @@
 
 #include <thread>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/filter/filter_node.h"
 #include "document/validator.h"
 #include "documents.h"

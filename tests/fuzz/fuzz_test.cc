@@ -5,28 +5,28 @@
 #include <string>
 #include <vector>
 
-#include "common/utf8.h"
+#include "common/base/utf8.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/filter/filter_parts.h"
+#include "document/geo/library.h"
 #include "document/index/index_key.h"
 #include "document/key_encoding.h"
 #include "document/limits.h"
+#include "document/pipeline/flow.h"
+#include "document/pipeline/pipeline.h"
+#include "document/pipeline/run.h"
 #include "document/projection.h"
 #include "document/search/ranked_filter.h"
 #include "document/shard_key.h"
 #include "document/sort_order.h"
+#include "document/text/library.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
 #include "document/validator.h"
 #include "fuzz/fuzzing.h"
 #include "fuzz/random_requests.h"
-#include "geo/library.h"
-#include "query/flow.h"
-#include "query/pipeline.h"
-#include "query/run.h"
-#include "search/scans.h"
-#include "text/library.h"
+#include "storage/planner/scans.h"
 
 namespace terrane::fuzz {
 namespace {

@@ -11,7 +11,7 @@
 #include <cstdlib>
 #include <cstring>
 
-#include "common/random.h"
+#include "common/base/random.h"
 
 #ifdef TERRANE_SANITIZED
 #include <sanitizer/common_interface_defs.h>

@@ -5,8 +5,8 @@
 #include <limits>
 #include <utility>
 
-#include "common/strings.h"
-#include "query/accumulator.h"
+#include "common/base/strings.h"
+#include "document/pipeline/accumulator.h"
 
 namespace terrane::fuzz {
 namespace {

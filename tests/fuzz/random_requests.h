@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/random_expressions.h"
 #include "document/value.h"

@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "common/start_number.h"
+#include "common/base/start_number.h"
 #include "metadata/state/state.h"
 #include "state_fixture.h"
 

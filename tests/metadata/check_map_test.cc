@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/health/check.h"
 #include "state_fixture.h"
 

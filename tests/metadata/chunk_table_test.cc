@@ -4,7 +4,7 @@
 
 #include <set>
 
-#include "common/random.h"
+#include "common/base/random.h"
 
 namespace terrane::metadata {
 namespace {

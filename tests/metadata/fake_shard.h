@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "common/status.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::metadata {

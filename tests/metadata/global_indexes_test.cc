@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "state_fixture.h"
 

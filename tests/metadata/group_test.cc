@@ -7,11 +7,11 @@
 #include <algorithm>
 #include <filesystem>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "fake_shard.h"
 #include "metadata/server/server.h"
-#include "rpc/channel.h"
-#include "rpc/leader_client.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/leader_client.h"
 #include "support/await.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/cluster.grpc.pb.h"

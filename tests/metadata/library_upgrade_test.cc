@@ -4,7 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/state/index_variants.h"
 #include "state_fixture.h"

@@ -5,9 +5,9 @@
 #include <gtest/gtest.h>
 
 #include "metadata/node.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "shard/fake_log.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/metadata.grpc.pb.h"

@@ -9,8 +9,8 @@
 #include <functional>
 #include <memory>
 
-#include "common/random.h"
-#include "common/strings.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 #include "metadata/state/invariants.h"
 #include "metadata/state/state.h"
 #include "migration/move_task.h"

@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
+#include "cluster/workload/blocks.h"
 #include "metadata/server/event_parts.h"
 #include "metadata/state/command_level.h"
 #include "state_fixture.h"
-#include "workload/blocks.h"
 
 namespace terrane::metadata {
 namespace {

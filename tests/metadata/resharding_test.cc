@@ -8,7 +8,7 @@
 #include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_places.h"
 #include "metadata/reshard/reshard_plan.h"
-#include "rpc/reshard_entries.h"
+#include "net/rpc/reshard_entries.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

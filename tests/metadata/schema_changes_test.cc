@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "metadata/catalog/duplicate_search.h"
 #include "metadata/catalog/kind_options.h"

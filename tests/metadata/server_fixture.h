@@ -10,7 +10,7 @@
 
 #include "fake_shard.h"
 #include "metadata/server/server.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/metadata.grpc.pb.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "metadata/state/invariants.h"
 #include "metadata/state/state.h"
 #include "migration/stages.h"

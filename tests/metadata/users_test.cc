@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "access/roles.h"
+#include "cluster/access/roles.h"
 #include "metadata/state/command_level.h"
 #include "state_fixture.h"
 

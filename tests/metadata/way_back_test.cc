@@ -1,7 +1,7 @@
 // The records of a reversible move and of its way back. The fixture checks all invariants and receipts after each command.
 #include <gtest/gtest.h>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "migration/next_step.h"
 #include "state_fixture.h"
 

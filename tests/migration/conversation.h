@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/move_task.h"
 #include "migration/next_step.h"
 

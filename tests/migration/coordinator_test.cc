@@ -10,7 +10,7 @@
 #include <mutex>
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/await.h"
 
 namespace terrane::migration {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <set>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::migration {
 namespace {

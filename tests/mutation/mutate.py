@@ -39,12 +39,17 @@ def candidates(path):
                     yield number, match.span(), match.expand(replacement)
 
 
+def library_of(path):
+    folder = os.path.dirname(path)
+    return os.path.basename(folder) if os.path.exists(f"{folder}/CMakeLists.txt") else library_of(folder)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=20)
     parser.add_argument("--seconds", type=int, default=300, help="limit of one test run")
-    parser.add_argument("--folders", nargs="*", default=["raft", "routing", "metadata", "migration", "document"])
+    parser.add_argument("--folders", nargs="*", default=["raft", "cluster/routing", "metadata", "migration", "document"])
     parser.add_argument("--also", default="", help="ctest pattern of more tests that may kill, e.g. simulation")
     options = parser.parse_args()
     with TreeCopy() as tree:
@@ -55,10 +60,11 @@ def mutate(tree, options):
     def fails(command, seconds):
         return tree.run(command, seconds)[0] != 0
 
-    if tree.configure()[0] != 0 or tree.build([f"{folder}_test" for folder in options.folders])[0] != 0:
+    if tree.configure()[0] != 0 or tree.build([f"{os.path.basename(folder)}_test" for folder in options.folders])[0] != 0:
         sys.exit("the tree does not build")
     drawn = random.Random(options.seed)
-    files = sorted(path for folder in options.folders for path in glob.glob(f"{tree.path}/src/{folder}/**/*.cc", recursive=True))
+    files = sorted(path for folder in options.folders for path in glob.glob(f"{tree.path}/src/{folder}/**/*.cc", recursive=True)
+                   if library_of(path) == os.path.basename(folder))
     sites = [(path, *site) for path in files for site in candidates(path)]
     killed = survived = 0
     while killed + survived < options.count:
@@ -71,7 +77,7 @@ def mutate(tree, options):
         lines[number] = original[:start] + replacement + original[end:]
         with open(path, "w") as source:
             source.write("\n".join(lines))
-        test = f"{name.split('/')[1]}_test"
+        test = f"{library_of(path)}_test"
         if tree.build([test], 900)[0] != 0:
             outcome = "not compiled"
         elif fails(f"{tree.test_binary(test)} --gtest_brief=1", options.seconds):

@@ -72,7 +72,7 @@ class Mistake:
 
 def built(binary):
     """Path of the test binary <folder>_test in the build."""
-    return f"tests/{binary.removesuffix('_test')}/{binary}"
+    return f"tests/bin/{binary}"
 
 
 def run_test(program, servers, test, seconds):
@@ -101,9 +101,9 @@ def try_mistake(mistake, cache, seconds):
 
 
 def named_tests():
-    """Trap -> named tests, over all tests/*/*_test.cc."""
+    """Trap -> named tests, over all *_test.cc."""
     named = {}
-    for path in glob.glob(f"{ROOT}/tests/*/*_test.cc"):
+    for path in glob.glob(f"{ROOT}/tests/**/*_test.cc", recursive=True):
         with open(path) as source:
             for suite, test in re.findall(r"^TEST(?:_F|_P)?\((\w+),\s*(\w+)\)", source.read(), re.MULTILINE):
                 for trap in re.findall(r"(?<![A-Za-z0-9])T\d\d(?=_)", test):

@@ -64,4 +64,4 @@ class TreeCopy:
 
     def test_binary(self, name):
         """Path of the test binary <folder>_test, as ninja and a shell in the copy know it."""
-        return f"build/{PRESET}/tests/{name.removesuffix('_test')}/{name}"
+        return f"build/{PRESET}/tests/bin/{name}"

@@ -17,4 +17,5 @@ add_test(NAME packaging.FetchContentAddsOnlyTheClient
 
 # Not built: this tells clang-tidy where the headers are.
 add_library(packaging_application OBJECT EXCLUDE_FROM_ALL application/counted.cc)
-target_link_libraries(packaging_application PRIVATE client document)
+target_include_directories(packaging_application PRIVATE ${CMAKE_BINARY_DIR}/client_headers)
+target_link_libraries(packaging_application PRIVATE proto)

@@ -4,7 +4,7 @@
 
 #include <map>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "shard/read/first_changes.h"
 

@@ -6,11 +6,11 @@
 
 #include <atomic>
 
-#include "common/status.h"
+#include "common/base/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "proxy/server/diagnostics_service.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 
 namespace terrane::proxy {

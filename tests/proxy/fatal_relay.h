@@ -14,8 +14,8 @@
 #include <string_view>
 #include <thread>
 
-#include "common/strings.h"
-#include "frames/sockets.h"
+#include "common/base/strings.h"
+#include "net/frames/sockets.h"
 
 namespace terrane::proxy::testing {
 

@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/index/long_values.h"
 #include "proxy/global/values.h"
 

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

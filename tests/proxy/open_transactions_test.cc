@@ -1,9 +1,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "net/rpc/transaction_errors.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transactions.h"
-#include "rpc/transaction_errors.h"
 #include "support/manual_timer.h"
 
 namespace terrane::proxy {

@@ -5,13 +5,13 @@
 
 #include <future>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "fakes.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/unary.h"
 #include "proxy/server/server.h"
-#include "rpc/channel.h"
-#include "rpc/unary.h"
 #include "support/await.h"
 #include "terrane/v1/documents.grpc.pb.h"
 

@@ -5,8 +5,8 @@
 #include <algorithm>
 #include <array>
 
-#include "common/change_scope.h"
-#include "common/random.h"
+#include "common/base/random.h"
+#include "common/limits/change_scope.h"
 
 namespace terrane::proxy {
 namespace {

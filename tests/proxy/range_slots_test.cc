@@ -3,10 +3,10 @@
 
 #include <gtest/gtest.h>
 
-#include "common/random.h"
-#include "common/strings.h"
-#include "routing/range_proto.h"
-#include "routing/resume_key.h"
+#include "cluster/routing/range_proto.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 
 namespace terrane::proxy {
 namespace {

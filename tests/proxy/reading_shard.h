@@ -9,11 +9,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
-#include "frames/loop.h"
-#include "frames/methods.h"
-#include "rpc/server.h"
-#include "rpc/unary.h"
+#include "common/base/status.h"
+#include "net/frames/loop.h"
+#include "net/frames/methods.h"
+#include "net/rpc/server.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::proxy::testing {

@@ -2,10 +2,10 @@
 
 #include <gtest/gtest.h>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
+#include "net/rpc/status.h"
 #include "proxy/route/retry_decision.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

@@ -3,9 +3,9 @@
 
 #include <gtest/gtest.h>
 
-#include "common/status.h"
-#include "routing/resume_key.h"
-#include "rpc/retry_id_lifetime.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/status.h"
+#include "net/rpc/retry_id_lifetime.h"
 
 namespace terrane::proxy {
 namespace {

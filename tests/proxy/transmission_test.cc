@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "fatal_relay.h"
-#include "frames/blocking_client.h"
+#include "net/frames/blocking_client.h"
 #include "proxy_fixture.h"
 #include "reading_shard.h"
 

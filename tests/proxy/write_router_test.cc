@@ -7,10 +7,10 @@
 #include <memory>
 #include <string>
 
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
-#include "routing/range_proto.h"
 
 namespace terrane::proxy {
 namespace {

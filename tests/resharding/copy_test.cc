@@ -2,7 +2,7 @@
 #include <filesystem>
 #include <fstream>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "resharding/reshard_fixture.h"
 #include "support/temp_directory.h"
 

@@ -5,8 +5,8 @@
 #include <future>
 #include <set>
 
+#include "net/rpc/channel.h"
 #include "resharding/reshard_fixture.h"
-#include "rpc/channel.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/documents.grpc.pb.h"
 

@@ -3,7 +3,7 @@
 #include <future>
 #include <map>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "resharding/reshard_fixture.h"
 
 namespace terrane::testing {

@@ -3,8 +3,8 @@
 
 #include <set>
 
-#include "common/byte_patch.h"
-#include "common/random.h"
+#include "common/base/byte_patch.h"
+#include "common/base/random.h"
 #include "indexes_fixture.h"
 
 namespace terrane::shard {

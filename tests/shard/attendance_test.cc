@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard_fixture.h"
 #include "support/await.h"
 #include "support/clocks.h"

@@ -1,5 +1,5 @@
 // A copy that has moved away is removed: whole or half, under readers, across another state that is installed.
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "support/await.h"
 #include "switch_fixture.h"
 

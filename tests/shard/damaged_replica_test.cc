@@ -9,16 +9,16 @@
 #include <iterator>
 #include <set>
 
-#include "common/disk_faults.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/disk_faults.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "document/shard_key.h"
 #include "gtest/gtest.h"
-#include "ownership/ownership_support.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "migration/ownership/ownership_support.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "shard/server/server.h"
 #include "support/await.h"
 #include "support/temp_directory.h"

@@ -4,9 +4,9 @@
 
 #include <list>
 
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "shard/fake_log.h"
 #include "shard/server/admin_service.h"
 #include "shard/shard_fixture.h"

@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "replication/replicated_log.h"
+#include "raft/replication/replicated_log.h"
 
 namespace terrane::shard {
 

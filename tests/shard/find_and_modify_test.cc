@@ -1,5 +1,5 @@
 // Changes that return their document, and several operations in one call.
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/jobs/retention.h"
 #include "shard_fixture.h"
 

@@ -4,14 +4,14 @@
 #include <fstream>
 #include <future>
 
-#include "common/process.h"
+#include "common/runtime/process.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "document/shard_key.h"
-#include "ownership/state_records.h"
-#include "replication/file_system.h"
-#include "replication/sealed_lines.h"
+#include "migration/ownership/state_records.h"
+#include "raft/replication/file_system.h"
+#include "raft/replication/sealed_lines.h"
 #include "shard/server/shard_host.h"
 #include "support/await.h"
 #include "support/format_fixture.h"

@@ -4,11 +4,11 @@
 
 #include <array>
 
-#include "common/error_kind.h"
-#include "common/hybrid_clock.h"
-#include "common/random.h"
-#include "common/strings.h"
-#include "rpc/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
+#include "net/rpc/status.h"
 #include "support/memory_store.h"
 
 namespace terrane::shard {

@@ -4,8 +4,8 @@
 #include <atomic>
 #include <thread>
 
+#include "migration/transfer/long_scan.h"
 #include "shard/shard_fixture.h"
-#include "transfer/long_scan.h"
 
 namespace terrane::shard {
 namespace {

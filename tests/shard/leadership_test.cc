@@ -1,6 +1,6 @@
 // Requests at a shard whose leadership changes, with a log that says what the test wants.
 #include "fake_log.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "switch_fixture.h"
 
 namespace terrane::shard {

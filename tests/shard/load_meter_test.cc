@@ -4,7 +4,7 @@
 
 #include <functional>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::shard {
 namespace {

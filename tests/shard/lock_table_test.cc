@@ -6,8 +6,8 @@
 #include <random>
 #include <set>
 
-#include "common/transaction_limits.h"
-#include "rpc/status.h"
+#include "common/limits/transaction_limits.h"
+#include "net/rpc/status.h"
 #include "shard/transaction/write_locks.h"
 #include "support/manual_timer.h"
 

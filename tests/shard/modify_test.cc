@@ -1,6 +1,6 @@
 // What one page or one choice of documents to change may cost and must not repeat.
 #include "document/update/update_request.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/request_gate.h"
 #include "shard_fixture.h"
 #include "support/clocks.h"

@@ -12,18 +12,18 @@
 #include <string>
 #include <thread>
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/export_service.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
 #include "shard/core.h"
 #include "shard/jobs/imports.h"
 #include "shard/state/applier.h"
 #include "shard/state/proposer.h"
 #include "storage/store.h"
 #include "support/temp_directory.h"
-#include "transfer/export_service.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

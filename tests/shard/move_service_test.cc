@@ -3,9 +3,9 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "shard_fixture.h"
 #include "terrane/v1/shard.grpc.pb.h"
 

@@ -1,9 +1,9 @@
 // A move between two real shards: segments, tail, verification, K.
 #include <random>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "move_fixture.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace {

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace {

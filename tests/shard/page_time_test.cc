@@ -1,7 +1,7 @@
 // A page of a slow search ends in time, and the next one continues it.
 #include "shard/read/page_time.h"
 
-#include "query/pipeline.h"
+#include "document/pipeline/pipeline.h"
 #include "shard_fixture.h"
 #include "support/clocks.h"
 

@@ -3,12 +3,12 @@
 #include <future>
 #include <memory>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "document/shard_key.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -4,8 +4,8 @@
 
 #include <cstdlib>
 
-#include "common/logging.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
+#include "common/runtime/logging.h"
 #include "power_run.h"
 #include "support/await.h"
 

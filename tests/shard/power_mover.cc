@@ -1,9 +1,9 @@
 #include "power_mover.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
-#include "ownership/convert.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

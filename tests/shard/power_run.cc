@@ -5,9 +5,9 @@
 #include <cstdio>
 #include <thread>
 
-#include "common/logging.h"
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "migration/ownership/state_records.h"
 #include "power_clients.h"
 #include "power_mover.h"
 #include "support/await.h"

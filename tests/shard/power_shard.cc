@@ -3,7 +3,7 @@
 #include <future>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/jobs/imports.h"
 #include "support/await.h"
 

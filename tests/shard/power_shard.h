@@ -9,13 +9,13 @@
 #include <string>
 
 #include "absl/status/status.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
+#include "migration/transfer/export_service.h"
+#include "migration/transfer/import_manager.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
 #include "shard/server/shard_host.h"
 #include "support/fault_file_system.h"
 #include "support/power_cut_disk.h"
-#include "transfer/export_service.h"
-#include "transfer/import_manager.h"
 
 namespace terrane::shard {
 

@@ -3,7 +3,7 @@
 
 #include <limits>
 
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/fake_log.h"
 #include "shard/shard_fixture.h"
 

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 
 #include "indexes_fixture.h"
+#include "migration/transfer/long_scan.h"
 #include "shard/jobs/retention.h"
-#include "transfer/long_scan.h"
 
 namespace terrane::shard {
 namespace {

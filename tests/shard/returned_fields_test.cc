@@ -1,5 +1,5 @@
 // Projections and $$NOW in reads of a shard.
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard_fixture.h"
 
 namespace terrane::shard {

@@ -5,8 +5,8 @@
 
 #include <map>
 
-#include "common/random.h"
-#include "common/strings.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 
 namespace terrane::shard {
 namespace {

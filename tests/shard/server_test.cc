@@ -5,19 +5,19 @@
 
 #include <condition_variable>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "document/shard_key.h"
 #include "gtest/gtest.h"
-#include "ownership/ownership_support.h"
-#include "rpc/channel.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "migration/ownership/ownership_support.h"
+#include "migration/transfer/import_source.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "support/temp_directory.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 #include "terrane/v1/shard.grpc.pb.h"
-#include "transfer/import_source.h"
 
 namespace terrane::shard {
 namespace {

@@ -12,14 +12,14 @@
 #include <thread>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "document/shard_key.h"
 #include "gtest/gtest.h"
-#include "ownership/ownership_support.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/ownership_support.h"
+#include "migration/ownership/state_records.h"
 #include "shard/server/admin_service.h"
 #include "shard/server/shard_host.h"
 #include "support/power_cut_disk.h"

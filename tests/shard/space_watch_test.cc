@@ -5,7 +5,7 @@
 #include <atomic>
 #include <map>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/await.h"
 
 namespace terrane::shard {

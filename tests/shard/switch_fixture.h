@@ -5,7 +5,7 @@
 #include <string>
 #include <thread>
 
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/jobs/splitter.h"
 #include "shard_fixture.h"
 #include "storage/segment.h"

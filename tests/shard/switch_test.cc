@@ -1,5 +1,5 @@
 // A switch as two real shards see it: fence, drain, K, commit, end of an attempt, restarts in between.
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "switch_fixture.h"
 
 namespace terrane::shard {

@@ -3,7 +3,7 @@
 #include <map>
 #include <mutex>
 
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/jobs/outcome_watch.h"
 #include "shard/jobs/retention.h"
 #include "shard/jobs/splitter.h"

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "transfer/tail_speed.h"
+#include "migration/transfer/tail_speed.h"
 
 namespace terrane::shard {
 namespace {

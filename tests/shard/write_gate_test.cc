@@ -2,7 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "indexes_fixture.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace {

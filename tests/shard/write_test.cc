@@ -1,6 +1,6 @@
 // One write and one read through a real shard, and everything that a write may be.
 #include "fake_log.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/request_gate.h"
 #include "shard_fixture.h"
 

@@ -1,9 +1,9 @@
 // What clients and operators of the simulated system do.
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/state/global_indexes.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
 

@@ -5,8 +5,8 @@
 #include <map>
 #include <utility>
 
-#include "common/executor.h"
-#include "common/timer.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/timer.h"
 #include "simulation/system_world.h"
 
 namespace terrane::simulation {

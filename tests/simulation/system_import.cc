@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/import_repair.h"
+#include "migration/transfer/source_choice.h"
+#include "migration/transfer/verify_driver.h"
+#include "net/rpc/status.h"
 #include "simulation/system.h"
-#include "transfer/import_repair.h"
-#include "transfer/source_choice.h"
-#include "transfer/verify_driver.h"
 
 namespace terrane::simulation {
 

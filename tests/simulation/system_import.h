@@ -5,12 +5,12 @@
 #include <string>
 #include <vector>
 
+#include "migration/transfer/import_host.h"
+#include "migration/transfer/import_segments.h"
+#include "migration/transfer/import_source.h"
+#include "migration/transfer/import_tail.h"
 #include "simulation/system_shard.h"
 #include "simulation/system_task.h"
-#include "transfer/import_host.h"
-#include "transfer/import_segments.h"
-#include "transfer/import_source.h"
-#include "transfer/import_tail.h"
 
 namespace terrane::simulation {
 

@@ -3,7 +3,7 @@
 #include <set>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/index/index_key.h"
 #include "simulation/system.h"

@@ -4,8 +4,8 @@
 #include <set>
 
 #include "metadata/state/invariants.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
 #include "shard/state/entry_level.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"

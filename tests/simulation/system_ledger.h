@@ -24,8 +24,8 @@
 #include <vector>
 
 #include "metadata/state/state.h"
-#include "ownership/ownership.h"
-#include "replication/state_machine.h"
+#include "migration/ownership/ownership.h"
+#include "raft/replication/state_machine.h"
 #include "simulation/system_raft.h"
 
 namespace terrane::simulation {

@@ -1,10 +1,10 @@
 #include "simulation/system_metadata.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/server/find_shard.h"
 #include "metadata/state/invariants.h"
 #include "migration/ranges.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {

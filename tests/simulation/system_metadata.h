@@ -11,7 +11,7 @@
 #include "metadata/state/state.h"
 #include "metadata/state/watch_hub.h"
 #include "migration/coordinator_loop.h"
-#include "rpc/leader_tracker.h"
+#include "net/rpc/leader_tracker.h"
 #include "simulation/system_raft.h"
 
 namespace terrane::simulation {

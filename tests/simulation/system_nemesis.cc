@@ -1,7 +1,7 @@
 // What goes wrong in the simulated system, and how it ends.
 #include <algorithm>
 
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
 

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "simulation/system_documents.h"
 #include "terrane/v1/documents.pb.h"
 

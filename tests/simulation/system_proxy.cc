@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "common/feature_level.h"
-#include "frames/errors.h"
+#include "common/limits/feature_level.h"
+#include "net/frames/errors.h"
+#include "net/rpc/status.h"
 #include "proxy/global/entry_work.h"
-#include "rpc/status.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {

@@ -8,8 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "net/rpc/leader_tracker.h"
 #include "proxy/server/proxy_host.h"
-#include "rpc/leader_tracker.h"
 #include "simulation/system_executor.h"
 #include "simulation/system_serve.h"
 

@@ -14,8 +14,8 @@
 
 #include "raft/core.h"
 #include "raft/invariants.h"
-#include "replication/freshness.h"
-#include "replication/replicated_log.h"
+#include "raft/replication/freshness.h"
+#include "raft/replication/replicated_log.h"
 #include "simulation/raft_disk.h"
 #include "simulation/raft_ledger.h"
 #include "simulation/system_world.h"

@@ -8,7 +8,7 @@
 #include <memory>
 
 #include "absl/status/statusor.h"
-#include "frames/methods.h"
+#include "net/frames/methods.h"
 #include "simulation/system_world.h"
 
 namespace terrane::simulation {

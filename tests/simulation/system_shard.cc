@@ -2,8 +2,8 @@
 
 #include <limits>
 
-#include "ownership/convert.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
 #include "shard/jobs/outcome_watch.h"
 #include "shard/request_gate.h"
 #include "shard/server/document_service.h"

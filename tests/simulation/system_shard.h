@@ -10,9 +10,9 @@
 #include <string>
 #include <vector>
 
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
 #include "migration/steps.h"
-#include "rpc/leader_tracker.h"
+#include "net/rpc/leader_tracker.h"
 #include "shard/jobs/index_steps.h"
 #include "shard/server/shard_host.h"
 #include "shard/transaction/doubts.h"

@@ -1,7 +1,7 @@
 // What a shard asks other shards about transactions, as in src/shard/transaction/doubt_watch.cc, retention.cc and server.cc.
 #include <utility>
 
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 #include "shard/server/transaction_service.h"
 #include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"

@@ -2,13 +2,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/export_reader.h"
+#include "net/rpc/status.h"
 #include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_shard.h"
-#include "transfer/export_reader.h"
 
 namespace terrane::simulation {
 namespace {

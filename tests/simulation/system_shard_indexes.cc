@@ -1,8 +1,8 @@
 // Indexes on a shard of the simulated system. Written anew, because the product's builder has a thread: the steps and
 // what they do are the product's.
-#include "common/feature_level.h"
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
+#include "migration/ownership/state_records.h"
 #include "shard/jobs/index_audit.h"
 #include "shard/jobs/index_steps.h"
 #include "shard/transaction/transaction_path.h"

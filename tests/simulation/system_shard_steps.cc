@@ -2,9 +2,9 @@
 // splitter.cc.
 #include <utility>
 
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "net/rpc/status.h"
 #include "shard/transaction/transaction_path.h"
 #include "simulation/system.h"
 #include "simulation/system_import.h"

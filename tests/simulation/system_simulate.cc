@@ -11,7 +11,7 @@
 #include <cstring>
 #include <string>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 #include "raft/check.h"
 #include "simulation/system_simulation.h"
 

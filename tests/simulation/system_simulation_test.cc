@@ -5,7 +5,7 @@
 
 #include <cstdio>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 #include "raft/check.h"
 
 namespace terrane::simulation {

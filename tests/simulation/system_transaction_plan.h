@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "simulation/system_statement.h"
 
 namespace terrane::simulation {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "ownership/convert.h"
-#include "rpc/transaction_errors.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/transaction_errors.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
 #include "simulation/system_transaction_ledger.h"

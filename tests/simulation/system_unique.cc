@@ -1,6 +1,6 @@
 #include "simulation/system_unique.h"
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "metadata/catalog/collection_steps.h"
 #include "simulation/system.h"

@@ -1,8 +1,8 @@
 #include "simulation/system_unique_clients.h"
 
 #include "document/builder.h"
-#include "rpc/part_status.h"
-#include "rpc/transaction_errors.h"
+#include "net/rpc/part_status.h"
+#include "net/rpc/transaction_errors.h"
 #include "simulation/system.h"
 
 namespace terrane::simulation {

@@ -17,8 +17,8 @@
 #include <tuple>
 #include <vector>
 
+#include "cluster/routing/global_entry.h"
 #include "metadata/state/state.h"
-#include "routing/global_entry.h"
 #include "simulation/system_world.h"
 #include "terrane/v1/shard_log.pb.h"
 

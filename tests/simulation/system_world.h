@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/random.h"
-#include "common/strings.h"
+#include "common/base/clock.h"
+#include "common/base/random.h"
+#include "common/base/strings.h"
 #include "simulation/system_simulation.h"
 
 namespace terrane::simulation {

@@ -1,7 +1,7 @@
 // Reads of data that is not in the cache.
-#include "common/directories.h"
-#include "common/disk_faults.h"
-#include "common/random.h"
+#include "common/base/directories.h"
+#include "common/base/random.h"
+#include "common/runtime/disk_faults.h"
 #include "storage/store_disk.h"
 #include "support.h"
 

@@ -1,5 +1,5 @@
 // The cursors that queries and repeated writes use.
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support.h"
 
 namespace terrane::storage {

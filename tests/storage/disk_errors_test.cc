@@ -6,8 +6,8 @@
 
 #include <atomic>
 
-#include "common/disk_faults.h"
-#include "common/process.h"
+#include "common/runtime/disk_faults.h"
+#include "common/runtime/process.h"
 #include "support.h"
 #include "support/await.h"
 

@@ -1,5 +1,5 @@
 // Removal of copies and of parts of copies.
-#include "common/random.h"
+#include "common/base/random.h"
 #include "storage/keys.h"
 #include "support.h"
 

@@ -6,7 +6,7 @@
 #include <random>
 #include <tuple>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "support/temp_directory.h"
 
 namespace terrane::storage {

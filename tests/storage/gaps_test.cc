@@ -5,7 +5,7 @@
 #include <set>
 #include <thread>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support.h"
 
 namespace terrane::storage {

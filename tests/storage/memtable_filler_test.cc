@@ -4,7 +4,7 @@
 #include <map>
 #include <thread>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support.h"
 
 namespace terrane::storage {

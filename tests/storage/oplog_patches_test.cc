@@ -1,7 +1,7 @@
 // Entries that are stored as patches come back whole, as long as they are kept.
 #include <map>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support.h"
 
 namespace terrane::storage {

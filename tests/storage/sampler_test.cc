@@ -1,7 +1,7 @@
 // Samples are uniform, whatever the keys are and wherever the documents lie.
 #include <set>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support.h"
 
 namespace terrane::storage {

@@ -11,8 +11,8 @@
 #include <memory>
 #include <string>
 
-#include "common/status.h"
-#include "common/strings.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
 #include "storage/store.h"
 #include "support/power_cut_disk.h"
 #include "support/temp_directory.h"

@@ -4,7 +4,7 @@
 #include <atomic>
 #include <chrono>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::testing {
 

@@ -4,9 +4,9 @@
 
 #include <string>
 
-#include "common/disk_rules.h"
-#include "common/process.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
+#include "common/runtime/disk_rules.h"
+#include "common/runtime/process.h"
 
 namespace terrane::testing {
 

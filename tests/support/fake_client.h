@@ -13,12 +13,12 @@
 #include <vector>
 
 #include "client/client.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/filter.h"
 #include "document/object_id.h"
 #include "document/value.h"
-#include "formats/byte_source.h"
+#include "tools/formats/byte_source.h"
 
 namespace terrane::tools {
 

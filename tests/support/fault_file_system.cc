@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::testing {
 

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "replication/file_system.h"
+#include "raft/replication/file_system.h"
 
 namespace terrane::testing {
 

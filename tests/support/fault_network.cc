@@ -1,6 +1,6 @@
 #include "support/fault_network.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::testing {
 

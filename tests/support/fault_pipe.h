@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/clock.h"
-#include "common/random.h"
+#include "common/base/clock.h"
+#include "common/base/random.h"
 
 namespace terrane::testing {
 

@@ -16,7 +16,7 @@
 #include <vector>
 
 #include "absl/strings/numbers.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::testing {
 namespace {

@@ -19,7 +19,7 @@
 #include <thread>
 
 #include "absl/status/statusor.h"
-#include "common/random.h"
+#include "common/base/random.h"
 #include "support/fault_pipe.h"
 
 namespace terrane::testing {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::testing {
 

@@ -1,7 +1,7 @@
 #include "support/history.h"
 
 #include "absl/strings/str_join.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::testing {
 namespace {

@@ -4,7 +4,7 @@
 #include <map>
 
 #include "absl/strings/str_format.h"
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/builder.h"
 #include "document/value.h"
 #include "support/linearizability.h"

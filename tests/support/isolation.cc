@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::testing {
 namespace {

@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::testing::linearizability {
 namespace {

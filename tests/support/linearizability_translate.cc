@@ -2,7 +2,7 @@
 #include <map>
 #include <optional>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/linearizability_search.h"
 
 namespace terrane::testing::linearizability {

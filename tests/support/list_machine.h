@@ -9,8 +9,8 @@
 #include <string>
 #include <vector>
 
-#include "replication/file_system.h"
-#include "replication/state_machine.h"
+#include "raft/replication/file_system.h"
+#include "raft/replication/state_machine.h"
 
 namespace terrane::testing {
 

@@ -4,7 +4,7 @@
 #include <algorithm>
 #include <map>
 
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 
 namespace terrane::testing {
 

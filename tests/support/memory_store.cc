@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "storage/keys.h"
 #include "terrane/v1/shard_log.pb.h"
 #include "xxhash.h"

@@ -2,8 +2,8 @@
 
 #include <future>
 
-#include "common/status.h"
-#include "replication/checkpoint_sink.h"
+#include "common/base/status.h"
+#include "raft/replication/checkpoint_sink.h"
 
 namespace terrane::testing {
 

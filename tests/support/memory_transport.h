@@ -10,8 +10,8 @@
 #include <set>
 #include <thread>
 
-#include "replication/file_system.h"
-#include "replication/transport.h"
+#include "raft/replication/file_system.h"
+#include "raft/replication/transport.h"
 #include "terrane/v1/raft.pb.h"
 
 namespace terrane::testing {

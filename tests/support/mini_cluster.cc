@@ -6,7 +6,7 @@
 #include <iostream>
 #include <sstream>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/await.h"
 #include "tools/cli.h"
 

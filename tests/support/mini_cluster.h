@@ -17,9 +17,9 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
-#include "local_cluster/local_cluster.h"
 #include "support/disk_control.h"
 #include "support/fault_network.h"
+#include "tools/local_cluster/local_cluster.h"
 
 namespace terrane::testing {
 

@@ -2,10 +2,10 @@
 
 #include <signal.h>
 
-#include "common/process.h"
-#include "common/status.h"
-#include "local_cluster/health.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "support/await.h"
+#include "tools/local_cluster/health.h"
 
 namespace terrane::testing {
 

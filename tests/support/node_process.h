@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "local_cluster/child_process.h"
+#include "tools/local_cluster/child_process.h"
 
 namespace terrane::testing {
 

@@ -8,7 +8,7 @@
 #include <set>
 #include <string>
 
-#include "replication/replicated_log.h"
+#include "raft/replication/replicated_log.h"
 #include "support/await.h"
 #include "support/fault_file_system.h"
 #include "support/list_machine.h"

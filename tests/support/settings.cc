@@ -4,8 +4,8 @@
 
 #include <chrono>
 
-#include "rpc/channel.h"
-#include "rpc/status.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 
 namespace terrane::test {

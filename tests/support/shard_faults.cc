@@ -9,7 +9,7 @@
 #include <set>
 #include <thread>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "support/await.h"
 
 namespace terrane::testing {

@@ -8,7 +8,7 @@
 #include <cerrno>
 #include <filesystem>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::storage {
 namespace {

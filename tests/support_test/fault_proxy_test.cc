@@ -13,7 +13,7 @@
 #include <thread>
 #include <utility>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "support/await.h"
 #include "support/time_limits.h"
 

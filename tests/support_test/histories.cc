@@ -4,7 +4,7 @@
 #include <optional>
 #include <queue>
 
-#include "common/random.h"
+#include "common/base/random.h"
 
 namespace terrane::testing {
 namespace {

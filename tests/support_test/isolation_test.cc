@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <optional>
 
-#include "common/random.h"
+#include "common/base/random.h"
 
 namespace terrane::testing::isolation_test {
 namespace {

@@ -17,13 +17,13 @@
 
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
-#include "common/strings.h"
-#include "local_cluster/cluster_file.h"
-#include "local_cluster/local_cluster.h"
-#include "rpc/server.h"
+#include "common/base/strings.h"
+#include "net/rpc/server.h"
 #include "support/no_room_for_files.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "tools/interrupt.h"
+#include "tools/local_cluster/cluster_file.h"
+#include "tools/local_cluster/local_cluster.h"
 
 namespace terrane::tools {
 namespace {

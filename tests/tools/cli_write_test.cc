@@ -7,9 +7,9 @@
 #include <set>
 #include <sstream>
 
-#include "common/status.h"
-#include "rpc/server.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/server.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/documents.grpc.pb.h"
 #include "tools/cli.h"
 

@@ -4,8 +4,8 @@
 
 #include <sstream>
 
-#include "common/progress.h"
-#include "common/suggest.h"
+#include "common/base/progress.h"
+#include "common/base/suggest.h"
 #include "document/builder.h"
 #include "terrane/v1/cluster.pb.h"
 #include "tools/interrupt.h"

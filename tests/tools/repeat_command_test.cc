@@ -4,8 +4,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "common/status.h"
-#include "rpc/retry_id_lifetime.h"
+#include "common/base/status.h"
+#include "net/rpc/retry_id_lifetime.h"
 
 namespace terrane::tools {
 namespace {

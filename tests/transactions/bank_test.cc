@@ -3,8 +3,8 @@
 #include <cstdio>
 #include <random>
 
-#include "common/clock_jump.h"
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/clock_jump.h"
 #include "transactions/shards_fixture.h"
 
 namespace terrane::testing {

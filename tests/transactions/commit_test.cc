@@ -1,5 +1,5 @@
 // Commits over two shards, and what becomes of them when a process dies between the steps.
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "transactions/shards_fixture.h"
 
 namespace terrane::testing {

@@ -8,7 +8,7 @@
 
 #include "changes/stream_fixture.h"
 #include "client/transaction.h"
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 
 namespace terrane::testing {
 

@@ -23,7 +23,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/random.h"
+#include "common/base/random.h"
 #include "document/collation.h"
 #include "document/expression/expression_memory.h"
 #include "document/expression/field_finder.h"

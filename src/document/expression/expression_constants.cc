@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 
 namespace terrane::document::expression {
 namespace {

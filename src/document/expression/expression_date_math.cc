@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <array>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_functions.h"
 

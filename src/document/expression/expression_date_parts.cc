@@ -1,6 +1,6 @@
 // Dates taken apart, put together, written and read: $year .. $isoDayOfWeek, $dateToParts, $dateFromParts,
 // $dateToString, $dateFromString.
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_functions.h"
 

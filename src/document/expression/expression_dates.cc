@@ -4,7 +4,7 @@
 #include <array>
 #include <chrono>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/bytes.h"
 #include "document/expression/named_zones.h"
 

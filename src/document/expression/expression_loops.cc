@@ -2,7 +2,7 @@
 #include "document/expression/expression_loops.h"
 
 #include "absl/container/inlined_vector.h"
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/expression/expression_functions.h"
 
 namespace terrane::document::expression {

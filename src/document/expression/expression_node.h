@@ -16,8 +16,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/mistake.h"
-#include "common/status.h"
+#include "common/base/mistake.h"
+#include "common/base/status.h"
 #include "document/expression/expression.h"
 #include "document/value.h"
 #include "document/work_meter.h"

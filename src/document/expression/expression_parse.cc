@@ -5,7 +5,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/container/inlined_vector.h"
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"

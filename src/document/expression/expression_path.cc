@@ -1,7 +1,7 @@
 // Field paths and variables: "$a.b", "$$ROOT", "$$this.price".
 #include <algorithm>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
 #include "document/reference.h"

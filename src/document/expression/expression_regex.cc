@@ -1,5 +1,5 @@
 // $regexMatch $regexFind $regexFindAll. They read regular expressions as filters do (compiled_regex.h).
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/compiled_regex.h"
 #include "document/expression/expression_functions.h"
 #include "document/expression/expression_text.h"

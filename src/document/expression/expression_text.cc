@@ -5,7 +5,7 @@
 #include <cstring>
 
 #include "absl/strings/escaping.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/bytes.h"
 #include "document/expression/expression_dates.h"
 

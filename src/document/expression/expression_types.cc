@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include "absl/strings/charconv.h"
-#include "common/error_kind.h"
-#include "common/hex.h"
+#include "common/base/error_kind.h"
+#include "common/base/hex.h"
 #include "document/expression/binary_text.h"
 #include "document/expression/expression_dates.h"
 #include "document/expression/expression_decimal.h"

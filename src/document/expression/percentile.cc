@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
 

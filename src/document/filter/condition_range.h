@@ -2,7 +2,7 @@
 // Pure, thread-safe.
 #pragma once
 
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/filter.h"
 
 namespace terrane::document {

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/filter/filter_node.h"
 
 namespace terrane::document {

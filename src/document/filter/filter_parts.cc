@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 #include "document/bytes.h"
 #include "document/filter/filter_node.h"

@@ -1,8 +1,8 @@
 // The regular expressions of filters.
 #include <algorithm>
 
-#include "common/mistake.h"
-#include "common/status.h"
+#include "common/base/mistake.h"
+#include "common/base/status.h"
 #include "document/filter/filter_node.h"
 #include "document/regex_pattern.h"
 

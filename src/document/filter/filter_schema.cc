@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
 #include "document/expression/expression_text.h"

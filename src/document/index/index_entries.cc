@@ -3,8 +3,8 @@
 #include <span>
 
 #include "absl/container/inlined_vector.h"
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/index/index_key.h"
 #include "document/index/long_values.h"
 #include "document/key_encoding.h"

@@ -5,7 +5,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_split.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/filter/filter_node.h"

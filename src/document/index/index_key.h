@@ -36,7 +36,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/changed_fields.h"
 #include "document/collation.h"
 #include "document/filter.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <cmath>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/builder.h"
 #include "document/expression/expression_decimal.h"
 #include "document/index/index_key.h"

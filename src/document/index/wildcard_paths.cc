@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "document/validate.h"

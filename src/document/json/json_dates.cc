@@ -4,7 +4,7 @@
 #include <chrono>
 
 #include "absl/strings/str_format.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::document {
 namespace {

@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "absl/strings/charconv.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/extended_json.h"
 #include "document/json/json_tokens.h"

@@ -7,8 +7,8 @@
 
 #include "absl/strings/charconv.h"
 #include "absl/strings/escaping.h"
-#include "common/hex.h"
-#include "common/status.h"
+#include "common/base/hex.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/json/json_dates.h"
 

@@ -3,8 +3,8 @@
 #include <cmath>
 
 #include "absl/strings/escaping.h"
-#include "common/strings.h"
-#include "common/utf8.h"
+#include "common/base/strings.h"
+#include "common/base/utf8.h"
 #include "document/bytes.h"
 #include "document/extended_json.h"
 #include "document/json/json_dates.h"

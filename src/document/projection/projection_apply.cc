@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "absl/container/inlined_vector.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/bytes.h"
 #include "document/element_scan.h"

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <limits>
 
-#include "common/mistake.h"
-#include "common/status.h"
+#include "common/base/mistake.h"
+#include "common/base/status.h"
 #include "document/filter/filter_node.h"
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/mistake.h"
-#include "common/status.h"
+#include "common/base/mistake.h"
+#include "common/base/status.h"
 #include "document/limits.h"
 #include "document/projection/projection_tree.h"
 #include "document/search/meta.h"

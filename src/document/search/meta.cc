@@ -2,7 +2,7 @@
 
 #include <cstring>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 
 namespace terrane::document {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <set>
 
-#include "common/error_kind.h"
+#include "common/base/error_kind.h"
 #include "document/builder.h"
 
 namespace terrane::document {

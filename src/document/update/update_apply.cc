@@ -1,8 +1,8 @@
 // What the update operators do to one value. See update_arrays.cc for those of arrays.
 #include <limits>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/decimal_arithmetic.h"
 #include "document/update/update_plan.h"

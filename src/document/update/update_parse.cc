@@ -1,8 +1,8 @@
 // Reads the operators of an update.
 #include <algorithm>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/search/meta.h"
 #include "document/update/update_plan.h"
 #include "document/work_meter.h"

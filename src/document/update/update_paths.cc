@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/limits.h"
 #include "document/search/ranked_filter.h"

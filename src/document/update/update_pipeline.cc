@@ -1,6 +1,6 @@
 // Updates that are a pipeline: each stage makes a new document from the one before it.
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/shard_key.h"
 #include "document/update/update_plan.h"
 #include "document/validate.h"

@@ -2,8 +2,8 @@
 
 #include <vector>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/validate.h"

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <unordered_map>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/filter/filter_node.h"
 #include "document/update/update_plan.h"

@@ -5,8 +5,8 @@
 #include <span>
 #include <unordered_map>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/update/update_plan.h"
 #include "document/work_meter.h"
 

@@ -6,14 +6,14 @@
 #include <map>
 #include <set>
 
-#include "common/executor.h"
-#include "common/logging.h"
-#include "common/status.h"
-#include "common/timer.h"
+#include "common/base/status.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/timer.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
 #include "metadata/state/resharding.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "metadata/catalog/global_index_loop.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/reshard/resharder.h"

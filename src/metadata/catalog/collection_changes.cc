@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "common/collection_name.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/collection_name.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/collection_frontend.h"
@@ -12,7 +12,7 @@
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

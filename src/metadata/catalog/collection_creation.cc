@@ -4,7 +4,7 @@
 #include <map>
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/node.h"

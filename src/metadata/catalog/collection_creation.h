@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "document/shard_key.h"
 #include "terrane/v1/cluster.pb.h"
 

@@ -2,15 +2,15 @@
 
 #include <algorithm>
 
-#include "common/collection_name.h"
-#include "common/random.h"
-#include "common/status.h"
-#include "common/suggest.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/base/suggest.h"
+#include "common/limits/collection_name.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 

@@ -4,7 +4,7 @@
 #include <set>
 
 #include "absl/strings/ascii.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/index_variants.h"

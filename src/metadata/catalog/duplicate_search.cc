@@ -6,7 +6,7 @@
 #include <thread>
 #include <utility>
 
-#include "common/polling.h"
+#include "common/base/polling.h"
 #include "document/builder.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/catalog/global_index_loop.h"

@@ -11,8 +11,8 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/key_range.h"
+#include "common/base/clock.h"
+#include "common/base/key_range.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {

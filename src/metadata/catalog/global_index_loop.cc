@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-#include "common/random.h"
+#include "common/base/random.h"
+#include "common/runtime/logging.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"

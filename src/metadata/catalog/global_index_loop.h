@@ -6,8 +6,8 @@
 #include <map>
 #include <set>
 
-#include "common/loop_thread.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/loop_thread.h"
 #include "metadata/catalog/entry_passes.h"
 
 namespace terrane::metadata {

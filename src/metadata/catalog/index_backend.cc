@@ -7,10 +7,10 @@
 #include <set>
 #include <vector>
 
-#include "common/executor.h"
-#include "common/logging.h"
-#include "common/status.h"
-#include "common/timer.h"
+#include "common/base/status.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/timer.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
 #include "metadata/state/global_indexes.h"

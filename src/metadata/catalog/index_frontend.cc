@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
-#include "common/feature_level.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "cluster/routing/library_versions.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/index/index_key.h"
@@ -17,8 +18,7 @@
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
 #include "metadata/state/index_variants.h"
-#include "routing/library_versions.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

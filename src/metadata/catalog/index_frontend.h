@@ -3,9 +3,9 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "document/libraries.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

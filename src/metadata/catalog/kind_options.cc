@@ -4,8 +4,8 @@
 #include <string_view>
 #include <utility>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/collection_kind.h"
 #include "document/index/index_key.h"

@@ -3,10 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/plural.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "cluster/routing/library_versions.h"
+#include "common/base/plural.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/index/index_key.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/catalog/index_frontend.h"
@@ -16,7 +17,6 @@
 #include "metadata/state/index_variants.h"
 #include "metadata/state/resharding.h"
 #include "migration/stages.h"
-#include "routing/library_versions.h"
 
 namespace terrane::metadata {
 namespace {

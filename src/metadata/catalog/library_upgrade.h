@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "rpc/channel.h"
+#include "common/base/clock.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

@@ -1,13 +1,14 @@
 #include "metadata/catalog/options_frontend.h"
 
-#include "access/mongo_roles.h"
-#include "common/collection_name.h"
-#include "common/error_kind.h"
-#include "common/feature_level.h"
-#include "common/random.h"
+#include "cluster/access/mongo_roles.h"
+#include "common/base/error_kind.h"
+#include "common/base/random.h"
+#include "common/limits/collection_name.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "document/collection_kind.h"
 #include "document/extended_json.h"
+#include "document/pipeline/pipeline.h"
 #include "document/validate.h"
 #include "document/validator.h"
 #include "metadata/catalog/collection_backend.h"
@@ -20,8 +21,7 @@
 #include "metadata/catalog/kind_options.h"
 #include "metadata/node.h"
 #include "metadata/state/global_indexes.h"
-#include "query/pipeline.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 

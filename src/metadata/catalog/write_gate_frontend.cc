@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_backend.h"
 #include "metadata/node.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

@@ -8,8 +8,8 @@
 #include <thread>
 #include <utility>
 
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "metadata/shard_reports.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/metadata_state.pb.h"

@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/health/check.h"
 #include "metadata/range_text.h"
 #include "metadata/state/invariants.h"

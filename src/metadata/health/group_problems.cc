@@ -6,13 +6,13 @@
 #include <future>
 #include <map>
 
-#include "common/strings.h"
-#include "health/ask_members.h"
+#include "cluster/health/ask_members.h"
+#include "common/base/strings.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
 #include "metadata/waiting.h"
-#include "rpc/headers.h"
-#include "rpc/status.h"
+#include "net/rpc/headers.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -3,7 +3,7 @@
 
 #include "metadata/health/health_watch.h"
 #include "metadata/health/node_problems.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

@@ -4,9 +4,9 @@
 #include <mutex>
 #include <vector>
 
-#include "common/loop_thread.h"
-#include "health/ailments.h"
-#include "health/replica_views.h"
+#include "cluster/health/ailments.h"
+#include "cluster/health/replica_views.h"
+#include "common/runtime/loop_thread.h"
 
 namespace terrane::metadata {
 

@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "metadata/state/state.h"
 #include "terrane/v1/cluster.pb.h"
 

@@ -3,10 +3,10 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
-#include "common/strings.h"
-#include "common/units.h"
-#include "node_planner/stops.h"
-#include "node_planner/survival.h"
+#include "common/base/strings.h"
+#include "common/base/units.h"
+#include "metadata/node_planner/stops.h"
+#include "metadata/node_planner/survival.h"
 
 namespace terrane::metadata {
 

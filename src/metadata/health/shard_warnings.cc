@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "common/strings.h"
-#include "common/units.h"
+#include "common/base/strings.h"
+#include "common/base/units.h"
 #include "metadata/placement/survey.h"
 
 namespace terrane::metadata {

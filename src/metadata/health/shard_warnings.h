@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "balancer/policy.h"
+#include "metadata/balancer/policy.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {

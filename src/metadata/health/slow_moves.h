@@ -3,7 +3,7 @@
 
 #include <optional>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

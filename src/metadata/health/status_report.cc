@@ -1,9 +1,9 @@
 #include "metadata/health/status_report.h"
 
-#include "common/disk.h"
-#include "common/request_settings.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/disk.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "common/limits/request_settings.h"
 #include "metadata/health/group_problems.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/health/node_problems.h"

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::migration {

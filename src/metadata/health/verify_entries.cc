@@ -2,8 +2,8 @@
 
 #include <thread>
 
-#include "common/random.h"
-#include "common/units.h"
+#include "common/base/random.h"
+#include "common/base/units.h"
 #include "document/extended_json.h"
 #include "metadata/catalog/global_index_loop.h"
 #include "metadata/node.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {

@@ -12,15 +12,15 @@
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_join.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/health/verify_entries.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "common/endpoint.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/endpoint.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
+#include "metadata/node_planner/stops.h"
 #include "metadata/nodes/node_steps.h"
 #include "metadata/state/node_records.h"
-#include "node_planner/stops.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/node_links.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -2,12 +2,12 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "metadata/node.h"
+#include "metadata/node_planner/stops.h"
 #include "metadata/nodes/node_steps.h"
 #include "metadata/placement/shard_frontend.h"
-#include "node_planner/stops.h"
 
 namespace terrane::metadata {
 namespace {

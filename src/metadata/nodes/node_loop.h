@@ -1,4 +1,4 @@
-// The host of the node planner (node_planner/planner.h). While this node leads, it surveys nodes and groups and carries out the
+// The host of the node planner (metadata/node_planner/planner.h). While this node leads, it surveys nodes and groups and carries out the
 // plan. It keeps nothing that a new leader would need.
 #pragma once
 
@@ -9,11 +9,11 @@
 #include <string>
 #include <vector>
 
-#include "common/loop_thread.h"
+#include "common/runtime/loop_thread.h"
+#include "metadata/node_planner/planner.h"
 #include "metadata/nodes/node_survey.h"
 #include "metadata/placement/survey.h"
 #include "metadata/replica_frontend.h"
-#include "node_planner/planner.h"
 
 namespace terrane::metadata {
 

@@ -7,8 +7,8 @@
 #include <optional>
 #include <string>
 
-#include "common/clock.h"
-#include "node_planner/snapshot.h"
+#include "common/base/clock.h"
+#include "metadata/node_planner/snapshot.h"
 
 namespace terrane::metadata {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <thread>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
 #include "metadata/placement/shard_frontend.h"

@@ -4,10 +4,10 @@
 #include <string>
 #include <vector>
 
+#include "metadata/node_planner/planner.h"
 #include "metadata/nodes/node_survey.h"
 #include "metadata/placement/survey.h"
 #include "metadata/replica_frontend.h"
-#include "node_planner/planner.h"
 
 namespace terrane::metadata {
 

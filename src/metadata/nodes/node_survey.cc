@@ -4,10 +4,10 @@
 #include <map>
 
 #include "absl/strings/numbers.h"
-#include "balancer/policy.h"
-#include "common/endpoint.h"
-#include "common/region_names.h"
-#include "common/strings.h"
+#include "common/base/endpoint.h"
+#include "common/base/strings.h"
+#include "common/limits/region_names.h"
+#include "metadata/balancer/policy.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"

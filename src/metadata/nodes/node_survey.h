@@ -4,9 +4,9 @@
 #include <string>
 #include <vector>
 
+#include "metadata/node_planner/policy.h"
+#include "metadata/node_planner/snapshot.h"
 #include "metadata/state/state.h"
-#include "node_planner/policy.h"
-#include "node_planner/snapshot.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {

@@ -5,17 +5,17 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
-#include "common/plural.h"
-#include "common/region_names.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/plural.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "common/limits/region_names.h"
 #include "metadata/node.h"
+#include "metadata/node_planner/regions.h"
+#include "metadata/node_planner/stops.h"
 #include "metadata/nodes/node_steps.h"
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"
-#include "node_planner/regions.h"
-#include "node_planner/stops.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/nodes.grpc.pb.h"
 
 namespace terrane::metadata {

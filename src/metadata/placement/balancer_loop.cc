@@ -3,20 +3,20 @@
 #include <algorithm>
 
 #include "absl/cleanup/cleanup.h"
-#include "balancer/explanation.h"
-#include "balancer/folds.h"
-#include "balancer/turns.h"
-#include "common/logging.h"
-#include "common/random.h"
-#include "common/request_settings.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/request_settings.h"
+#include "common/runtime/logging.h"
+#include "metadata/balancer/explanation.h"
+#include "metadata/balancer/folds.h"
+#include "metadata/balancer/turns.h"
 #include "metadata/node.h"
 #include "metadata/placement/fold_steps.h"
 #include "metadata/placement/lost_chunks.h"
 #include "metadata/placement/spreading.h"
 #include "metadata/state/global_indexes.h"
 #include "migration/ranges.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

@@ -1,4 +1,4 @@
-// The host of the planner (balancer/planner.h). While this node leads, it surveys the cluster and begins the first steps of
+// The host of the planner (metadata/balancer/planner.h). While this node leads, it surveys the cluster and begins the first steps of
 // the plan. It keeps nothing that a new leader would need: drains and moves are in the state, the rest is measured again.
 #pragma once
 
@@ -8,9 +8,9 @@
 #include <string>
 #include <vector>
 
-#include "common/executor.h"
-#include "common/ids.h"
-#include "common/loop_thread.h"
+#include "common/base/ids.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/loop_thread.h"
 #include "metadata/placement/survey.h"
 
 namespace terrane::metadata {

@@ -2,9 +2,9 @@
 
 #include <set>
 
-#include "balancer/policy.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "metadata/balancer/policy.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
@@ -16,7 +16,7 @@
 #include "migration/coordinator.h"
 #include "migration/ranges.h"
 #include "migration/receipt.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

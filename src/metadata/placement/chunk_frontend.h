@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "metadata/waiting.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/placement.pb.h"

@@ -1,7 +1,7 @@
 // ChunkFrontend: merges and pins, and how commands by hand and the balancer keep out of each other's way.
 #include "absl/cleanup/cleanup.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/node.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "metadata/shard_reports.h"

@@ -4,9 +4,9 @@
 #include <map>
 
 #include "absl/strings/numbers.h"
-#include "balancer/policy.h"
-#include "common/plural.h"
-#include "common/strings.h"
+#include "common/base/plural.h"
+#include "common/base/strings.h"
+#include "metadata/balancer/policy.h"
 
 namespace terrane::metadata {
 namespace {

@@ -4,10 +4,10 @@
 #include <string>
 #include <utility>
 
-#include "balancer/folds.h"
-#include "common/logging.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "metadata/balancer/folds.h"
 #include "metadata/state/resharding.h"
 
 namespace terrane::metadata {

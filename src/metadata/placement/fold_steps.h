@@ -1,9 +1,9 @@
-// What the balancer does for folds (balancer/folds.h). Both functions block on commits.
+// What the balancer does for folds (metadata/balancer/folds.h). Both functions block on commits.
 #pragma once
 
 #include <vector>
 
-#include "balancer/planner.h"
+#include "metadata/balancer/planner.h"
 #include "metadata/node.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "metadata/placement/survey.h"

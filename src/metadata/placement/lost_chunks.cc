@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/node.h"
 #include "metadata/range_text.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "balancer/explanation.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
+#include "metadata/balancer/explanation.h"
 
 namespace terrane::metadata {
 namespace {

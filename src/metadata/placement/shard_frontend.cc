@@ -6,11 +6,11 @@
 #include <thread>
 
 #include "absl/strings/str_join.h"
-#include "balancer/consolidation.h"
-#include "balancer/explanation.h"
-#include "common/random.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "metadata/balancer/consolidation.h"
+#include "metadata/balancer/explanation.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/node.h"
 #include "metadata/placement/plan_report.h"

@@ -3,8 +3,8 @@
 #include <mutex>
 #include <optional>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/state/global_indexes.h"

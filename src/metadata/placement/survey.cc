@@ -4,9 +4,9 @@
 #include <set>
 #include <thread>
 
-#include "balancer/explanation.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/shard_key.h"
+#include "metadata/balancer/explanation.h"
 #include "metadata/node.h"
 #include "metadata/placement/copies.h"
 #include "metadata/placement/spreading.h"

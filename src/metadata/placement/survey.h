@@ -10,12 +10,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "balancer/growth_watch.h"
-#include "balancer/planner.h"
-#include "common/clock.h"
+#include "cluster/workload/key_advice.h"
+#include "common/base/clock.h"
+#include "metadata/balancer/growth_watch.h"
+#include "metadata/balancer/planner.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "terrane/v1/metadata_state.pb.h"
-#include "workload/key_advice.h"
 
 namespace terrane::metadata {
 

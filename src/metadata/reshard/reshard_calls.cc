@@ -4,7 +4,7 @@
 #include <deque>
 #include <thread>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::metadata {
 namespace {

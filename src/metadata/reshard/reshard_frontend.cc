@@ -4,8 +4,8 @@
 #include <mutex>
 #include <utility>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
@@ -13,7 +13,7 @@
 #include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/resharder.h"
 #include "metadata/state/resharding.h"
-#include "rpc/retry_id_lifetime.h"
+#include "net/rpc/retry_id_lifetime.h"
 
 namespace terrane::metadata {
 namespace {

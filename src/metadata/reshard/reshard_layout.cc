@@ -4,10 +4,10 @@
 #include <map>
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/schema_specs.h"
 #include "metadata/state/global_indexes.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
-#include "common/transaction_limits.h"
+#include "common/base/status.h"
+#include "common/limits/transaction_limits.h"
 #include "metadata/reshard/reshard_places.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "metadata/reshard/reshard_step.h"

@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/reshard/reshard_layout.h"

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "metadata/reshard/reshard_step.h"
-#include "rpc/reshard_entries.h"
+#include "net/rpc/reshard_entries.h"
 
 namespace terrane::metadata {
 

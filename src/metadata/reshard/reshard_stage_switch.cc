@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "metadata/reshard/reshard_step.h"
 #include "metadata/shard_reports.h"

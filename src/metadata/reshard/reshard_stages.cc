@@ -4,13 +4,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_step.h"
 #include "metadata/state/resharding.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::metadata {
 namespace {

@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "metadata/node.h"
 #include "metadata/reshard/reshard_stages.h"
 #include "metadata/state/resharding.h"

@@ -6,8 +6,8 @@
 #include <optional>
 #include <string>
 
-#include "common/ids.h"
-#include "common/loop_thread.h"
+#include "common/base/ids.h"
+#include "common/runtime/loop_thread.h"
 
 namespace terrane::metadata {
 

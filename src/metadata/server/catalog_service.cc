@@ -1,15 +1,15 @@
 #include "metadata/server/catalog_service.h"
 
-#include "access/roles.h"
-#include "common/collection_name.h"
-#include "common/random.h"
+#include "cluster/access/roles.h"
+#include "common/base/random.h"
+#include "common/limits/collection_name.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
 #include "metadata/server/user_service.h"
-#include "rpc/stream.h"
-#include "rpc/unary.h"
+#include "net/rpc/stream.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/backup.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -3,7 +3,7 @@
 #include "metadata/node.h"
 #include "metadata/server/change_sources.h"
 #include "metadata/server/concerned_shards.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/changes.grpc.pb.h"
 
 namespace terrane::metadata {

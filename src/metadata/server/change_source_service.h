@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 
 namespace grpc {
 class Service;

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <set>
 
-#include "common/change_scope.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
-#include "common/time_text.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/base/time_text.h"
+#include "common/limits/change_scope.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {

@@ -4,13 +4,13 @@
 #include <functional>
 #include <mutex>
 
-#include "access/login_mode.h"
-#include "common/certificate_setting.h"
-#include "common/compatibility.h"
-#include "common/executor.h"
-#include "common/random.h"
-#include "common/request_settings.h"
-#include "common/status.h"
+#include "cluster/access/login_mode.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/compatibility.h"
+#include "common/limits/request_settings.h"
+#include "common/runtime/executor.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_changes.h"
 #include "metadata/catalog/collection_frontend.h"
@@ -40,9 +40,9 @@
 #include "metadata/server/user_service.h"
 #include "metadata/server/workload_service.h"
 #include "metadata/settings.h"
-#include "rpc/peer_bindings.h"
-#include "rpc/stream.h"
-#include "rpc/unary.h"
+#include "net/rpc/peer_bindings.h"
+#include "net/rpc/stream.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -4,8 +4,8 @@
 #include <memory>
 #include <vector>
 
-#include "common/metrics.h"
-#include "rpc/channel.h"
+#include "common/runtime/metrics.h"
+#include "net/rpc/channel.h"
 
 namespace grpc {
 class Service;

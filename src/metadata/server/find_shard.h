@@ -3,7 +3,7 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/state/state.h"
 
 namespace terrane::metadata {

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "access/login_mode.h"
-#include "balancer/policy.h"
-#include "common/certificate_setting.h"
-#include "common/compatibility.h"
-#include "common/logging.h"
-#include "common/random.h"
+#include "cluster/access/login_mode.h"
+#include "common/base/random.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/compatibility.h"
+#include "common/runtime/logging.h"
+#include "metadata/balancer/policy.h"
 #include "metadata/catalog/index_backend.h"
-#include "node_planner/policy.h"
+#include "metadata/node_planner/policy.h"
 
 namespace terrane::metadata {
 namespace {

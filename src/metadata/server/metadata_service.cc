@@ -3,13 +3,13 @@
 #include <deque>
 #include <set>
 
-#include "common/certificate_setting.h"
-#include "common/endpoint.h"
-#include "common/executor.h"
-#include "common/logging.h"
-#include "common/random.h"
-#include "common/request_settings.h"
-#include "common/status.h"
+#include "common/base/endpoint.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/request_settings.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/logging.h"
 #include "metadata/node.h"
 #include "metadata/nodes/node_survey.h"
 #include "metadata/replica_set_election.h"
@@ -17,8 +17,8 @@
 #include "metadata/server/find_shard.h"
 #include "metadata/server/question_relay.h"
 #include "metadata/shard_claims.h"
-#include "rpc/stream.h"
-#include "rpc/unary.h"
+#include "net/rpc/stream.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -3,16 +3,16 @@
 #include <algorithm>
 
 #include "absl/strings/ascii.h"
-#include "balancer/explanation.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "metadata/balancer/explanation.h"
 #include "metadata/node.h"
 #include "metadata/placement/plan_report.h"
 #include "metadata/placement/shard_frontend.h"
 #include "metadata/placement/spreading.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/placement.grpc.pb.h"
 
 namespace terrane::metadata {

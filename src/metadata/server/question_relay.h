@@ -9,7 +9,7 @@
 #include <mutex>
 #include <string>
 
-#include "common/random.h"
+#include "common/base/random.h"
 #include "terrane/v1/proxy_questions.pb.h"
 
 namespace terrane::metadata {

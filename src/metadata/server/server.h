@@ -9,9 +9,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/hybrid_clock.h"
-#include "replication/replicated_log.h"
-#include "rpc/credentials.h"
+#include "common/base/hybrid_clock.h"
+#include "net/rpc/credentials.h"
+#include "raft/replication/replicated_log.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::replication {

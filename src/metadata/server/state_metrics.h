@@ -1,8 +1,8 @@
 // The metrics of the whole cluster, which the leader of the metadata service reports. Pure.
 #pragma once
 
-#include "common/clock.h"
-#include "common/metrics.h"
+#include "common/base/clock.h"
+#include "common/runtime/metrics.h"
 #include "metadata/state/state.h"
 
 namespace terrane::metadata {

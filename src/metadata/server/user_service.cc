@@ -1,14 +1,14 @@
 #include "metadata/server/user_service.h"
 
-#include "access/login_mode.h"
-#include "access/passwords.h"
-#include "access/restrictions.h"
-#include "access/roles.h"
-#include "access/user_names.h"
-#include "common/random.h"
+#include "cluster/access/login_mode.h"
+#include "cluster/access/passwords.h"
+#include "cluster/access/restrictions.h"
+#include "cluster/access/roles.h"
+#include "cluster/access/user_names.h"
+#include "common/base/random.h"
 #include "document/validate.h"
 #include "metadata/node.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/access.grpc.pb.h"
 
 namespace terrane::metadata {

@@ -4,8 +4,8 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
-#include "common/executor.h"
+#include "common/base/clock.h"
+#include "common/runtime/executor.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace grpc {

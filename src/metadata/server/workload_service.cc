@@ -4,15 +4,15 @@
 #include <mutex>
 #include <optional>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "cluster/workload/blocks.h"
+#include "cluster/workload/listing.h"
+#include "cluster/workload/reports.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/workload.grpc.pb.h"
-#include "workload/blocks.h"
-#include "workload/listing.h"
-#include "workload/reports.h"
 
 namespace terrane::metadata {
 namespace {

@@ -5,8 +5,8 @@
 #include <memory>
 #include <string>
 
-#include "common/executor.h"
-#include "workload/key_advice.h"
+#include "cluster/workload/key_advice.h"
+#include "common/runtime/executor.h"
 
 namespace grpc {
 class Service;

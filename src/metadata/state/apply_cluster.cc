@@ -3,11 +3,11 @@
 
 #include <algorithm>
 
-#include "access/login_mode.h"
-#include "common/certificate_setting.h"
-#include "common/compatibility.h"
-#include "common/request_settings.h"
-#include "common/start_number.h"
+#include "cluster/access/login_mode.h"
+#include "common/base/start_number.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/compatibility.h"
+#include "common/limits/request_settings.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {

@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/fold_limits.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/limits/fold_limits.h"
 #include "metadata/state/transition.h"
 #include "migration/folds.h"
 #include "migration/ranges.h"

@@ -1,13 +1,13 @@
 // The stages of global indexes, and their hidden collections. catalog/global_index_loop.h proposes them.
 #include <algorithm>
 
-#include "common/hybrid_clock.h"
+#include "cluster/routing/global_entry.h"
+#include "common/base/hybrid_clock.h"
 #include "document/builder.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
 #include "metadata/state/global_indexes.h"
 #include "metadata/state/transition.h"
-#include "routing/global_entry.h"
 
 namespace terrane::metadata {
 

@@ -1,7 +1,7 @@
 // Commands for the definitions of indexes. The shards build them (index_backend.h).
 #include <algorithm>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/value.h"
 #include "metadata/state/global_indexes.h"

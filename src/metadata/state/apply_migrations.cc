@@ -2,7 +2,7 @@
 // the shards.
 #include <algorithm>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "metadata/state/transition.h"
 #include "migration/receipt.h"
 

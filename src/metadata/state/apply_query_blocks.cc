@@ -1,6 +1,6 @@
 // The commands that block and unblock shapes of queries.
+#include "cluster/workload/blocks.h"
 #include "metadata/state/transition.h"
-#include "workload/blocks.h"
 
 namespace terrane::metadata {
 

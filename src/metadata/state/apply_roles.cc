@@ -3,10 +3,10 @@
 #include <set>
 #include <tuple>
 
-#include "access/built_in_roles.h"
-#include "access/roles.h"
-#include "common/feature_level.h"
-#include "common/suggest.h"
+#include "cluster/access/built_in_roles.h"
+#include "cluster/access/roles.h"
+#include "common/base/suggest.h"
+#include "common/limits/feature_level.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {

@@ -1,5 +1,5 @@
 // Commands for collections that are not sharded, and for names.
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "metadata/state/transition.h"

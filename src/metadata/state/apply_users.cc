@@ -1,8 +1,8 @@
 // Commands for users and their roles.
 #include <algorithm>
 
-#include "access/roles.h"
-#include "access/user_names.h"
+#include "cluster/access/roles.h"
+#include "cluster/access/user_names.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {

@@ -1,4 +1,4 @@
-// The feature level of each kind of command (common/feature_level.h).
+// The feature level of each kind of command (common/limits/feature_level.h).
 #pragma once
 
 #include <algorithm>
@@ -7,8 +7,8 @@
 #include <string_view>
 #include <utility>
 
-#include "common/certificate_setting.h"
-#include "common/feature_level.h"
+#include "common/limits/certificate_setting.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/value.h"
 #include "terrane/v1/metadata_state.pb.h"

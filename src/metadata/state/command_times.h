@@ -6,7 +6,7 @@
 #include <mutex>
 #include <set>
 
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
 
 namespace terrane::metadata {
 

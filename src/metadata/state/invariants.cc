@@ -3,7 +3,7 @@
 #include <map>
 #include <set>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "migration/ranges.h"
 #include "migration/receipt.h"
 #include "migration/stages.h"

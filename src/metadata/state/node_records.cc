@@ -1,8 +1,8 @@
 #include "metadata/state/node_records.h"
 
-#include "common/status.h"
-#include "common/strings.h"
-#include "workload/filter_shape.h"
+#include "cluster/workload/filter_shape.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
 
 namespace terrane::metadata {
 

@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "common/change_scope.h"
+#include "common/limits/change_scope.h"
 
 namespace terrane::metadata {
 

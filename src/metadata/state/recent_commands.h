@@ -10,8 +10,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/hybrid_clock.h"
-#include "common/long_polls.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/long_polls.h"
 #include "metadata/state/state.h"
 
 namespace terrane::metadata {

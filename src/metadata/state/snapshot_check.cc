@@ -8,7 +8,7 @@
 #include <mutex>
 #include <utility>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 #include "metadata/state/snapshot_file.h"
 
 namespace terrane::metadata {

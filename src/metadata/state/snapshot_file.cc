@@ -2,8 +2,8 @@
 
 #include <xxhash.h>
 
-#include "common/process.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 
 namespace terrane::metadata {
 namespace {

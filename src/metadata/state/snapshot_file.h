@@ -13,7 +13,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {

@@ -30,9 +30,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "access/roles.h"
-#include "common/feature_level.h"
-#include "common/ids.h"
+#include "cluster/access/roles.h"
+#include "common/base/ids.h"
+#include "common/limits/feature_level.h"
 #include "metadata/state/catalog_history.h"
 #include "metadata/state/chunk_table.h"
 #include "terrane/v1/metadata.pb.h"

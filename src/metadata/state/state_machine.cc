@@ -1,7 +1,7 @@
 #include "metadata/state/state_machine.h"
 
-#include "common/directories.h"
-#include "common/status.h"
+#include "common/base/directories.h"
+#include "common/base/status.h"
 #include "migration/stages.h"
 
 namespace terrane::metadata {

@@ -9,13 +9,13 @@
 #include <mutex>
 #include <shared_mutex>
 
-#include "common/clock.h"
-#include "common/feature_level.h"
+#include "common/base/clock.h"
+#include "common/limits/feature_level.h"
 #include "metadata/state/recent_commands.h"
 #include "metadata/state/snapshot_file.h"
 #include "metadata/state/state.h"
 #include "metadata/state/watch_hub.h"
-#include "replication/state_machine.h"
+#include "raft/replication/state_machine.h"
 
 namespace terrane::metadata {
 

@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "metadata/state/resharding.h"
 #include "metadata/state/state.h"
 #include "migration/ranges.h"

@@ -11,7 +11,7 @@
 #include <optional>
 #include <set>
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {

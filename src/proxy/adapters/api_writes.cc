@@ -3,9 +3,9 @@
 #include <string>
 #include <utility>
 
+#include "net/rpc/part_status.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/write/list_run.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 namespace {

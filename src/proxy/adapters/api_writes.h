@@ -1,7 +1,7 @@
 // Turns the writes of the gRPC API into lists of statements. This header includes gRPC.
 #pragma once
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "proxy/statement.h"
 #include "terrane/v1/documents.pb.h"
 

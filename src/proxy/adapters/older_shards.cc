@@ -4,11 +4,11 @@
 #include <memory>
 #include <utility>
 
+#include "cluster/routing/statement_keys.h"
+#include "cluster/routing/write_options.h"
+#include "net/rpc/part_status.h"
 #include "proxy/route/too_old.h"
 #include "proxy/write/shard_write.h"
-#include "routing/statement_keys.h"
-#include "routing/write_options.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 namespace {

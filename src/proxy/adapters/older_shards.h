@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

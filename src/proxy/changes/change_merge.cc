@@ -6,15 +6,15 @@
 #include <optional>
 #include <set>
 
-#include "common/change_scope.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/limits/change_scope.h"
 #include "document/builder.h"
 #include "document/collation.h"
+#include "document/pipeline/run.h"
+#include "net/rpc/status.h"
 #include "proxy/changes/event_fragments.h"
 #include "proxy/schema_bson.h"
-#include "query/run.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

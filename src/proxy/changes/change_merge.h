@@ -10,8 +10,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "document/pipeline/pipeline.h"
 #include "proxy/changes/change_position.h"
-#include "query/pipeline.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace terrane::proxy {

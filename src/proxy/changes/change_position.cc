@@ -5,10 +5,10 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_format.h"
-#include "common/hex.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
-#include "common/strings.h"
+#include "common/base/hex.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
 
 namespace terrane::proxy {
 namespace {

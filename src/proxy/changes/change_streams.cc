@@ -4,18 +4,18 @@
 #include <deque>
 #include <future>
 
-#include "access/operations.h"
-#include "common/cluster_clock.h"
-#include "common/feature_level.h"
+#include "cluster/access/operations.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/cluster_clock.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/utf8.h"
+#include "net/rpc/leader_client.h"
 #include "proxy/changes/change_merge.h"
 #include "proxy/changes/event_fragments.h"
 #include "proxy/document_handlers.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/shard_links.h"
-#include "rpc/leader_client.h"
 #include "terrane/v1/changes.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -13,14 +13,14 @@
 #include <chrono>
 #include <memory>
 
-#include "access/user_directory.h"
-#include "common/executor.h"
-#include "common/hybrid_clock.h"
-#include "common/machine_cores.h"
-#include "common/timer.h"
-#include "frames/call.h"
+#include "cluster/access/user_directory.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/machine_cores.h"
+#include "common/runtime/timer.h"
+#include "net/frames/call.h"
 #include "proxy/changes/change_watch.h"
-#include "routing/route_table.h"
 #include "terrane/v1/changes.pb.h"
 
 namespace grpc {

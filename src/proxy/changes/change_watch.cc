@@ -4,8 +4,8 @@
 #include <random>
 #include <utility>
 
+#include "net/rpc/leader_client.h"
 #include "proxy/route/shard_links.h"
-#include "rpc/leader_client.h"
 #include "terrane/v1/changes.grpc.pb.h"
 
 namespace terrane::proxy {

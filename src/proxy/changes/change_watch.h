@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/hybrid_clock.h"
-#include "common/timer.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/timer.h"
 #include "proxy/changes/quiet_scopes.h"
 
 namespace terrane::rpc {

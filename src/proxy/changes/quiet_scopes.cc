@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/change_scope.h"
+#include "common/limits/change_scope.h"
 
 namespace terrane::proxy {
 namespace {

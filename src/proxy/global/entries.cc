@@ -6,10 +6,10 @@
 
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "net/rpc/part_status.h"
 #include "proxy/route/key_order.h"
 #include "proxy/transaction/transaction.h"
 #include "proxy/write/shard_write.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 namespace {

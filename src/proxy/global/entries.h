@@ -4,7 +4,7 @@
 #include <map>
 #include <span>
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "proxy/global/values.h"
 #include "proxy/statement.h"
 

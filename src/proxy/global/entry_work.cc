@@ -5,11 +5,11 @@
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
+#include "net/rpc/duplicate_values.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/global/take_values.h"
 #include "proxy/route/key_order.h"
 #include "proxy/transaction/transactions.h"
-#include "rpc/duplicate_values.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

@@ -1,7 +1,7 @@
 // Builds, checks and sweeps a global index, as the metadata service asks. This header includes gRPC.
 #pragma once
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "proxy/statement.h"
 #include "terrane/v1/metadata.pb.h"
 

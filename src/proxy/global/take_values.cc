@@ -4,11 +4,11 @@
 #include <set>
 
 #include "document/builder.h"
+#include "net/rpc/duplicate_values.h"
+#include "net/rpc/part_status.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transaction.h"
-#include "rpc/duplicate_values.h"
-#include "rpc/part_status.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

@@ -6,7 +6,7 @@
 #include "document/filter/filter_node.h"
 #include "document/index/long_values.h"
 #include "document/key_encoding.h"
-#include "rpc/scram.h"
+#include "net/rpc/scram.h"
 
 namespace terrane::proxy {
 namespace {

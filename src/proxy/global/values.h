@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
+#include "cluster/routing/global_entry.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/router.h"
-#include "routing/global_entry.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

@@ -4,13 +4,18 @@
 #include <utility>
 #include <vector>
 
-#include "common/scheduler.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/scheduler.h"
 #include "document/expression/expression.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
+#include "document/pipeline/flow.h"
+#include "document/pipeline/light.h"
+#include "document/pipeline/needs.h"
+#include "document/pipeline/pipeline.h"
 #include "document/projection.h"
 #include "document/search/ranked_filter.h"
+#include "net/rpc/status.h"
 #include "proxy/pipeline/merge_plan.h"
 #include "proxy/pipeline/pipeline_reads.h"
 #include "proxy/pipeline/pipeline_writer.h"
@@ -18,11 +23,6 @@
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
-#include "query/flow.h"
-#include "query/light.h"
-#include "query/needs.h"
-#include "query/pipeline.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

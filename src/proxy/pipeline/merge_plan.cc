@@ -4,12 +4,12 @@
 #include <optional>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
 #include "document/object_id.h"
-#include "rpc/part_status.h"
+#include "net/rpc/part_status.h"
 
 namespace terrane::proxy {
 

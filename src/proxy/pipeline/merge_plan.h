@@ -9,8 +9,8 @@
 
 #include "absl/status/statusor.h"
 #include "document/expression/expression.h"
+#include "document/pipeline/output.h"
 #include "document/shard_key.h"
-#include "query/output.h"
 #include "terrane/v1/documents.pb.h"
 #include "terrane/v1/metadata_state.pb.h"
 

@@ -7,14 +7,14 @@
 #include <utility>
 #include <vector>
 
-#include "access/roles.h"
-#include "common/feature_level.h"
-#include "common/polling.h"
+#include "cluster/access/roles.h"
+#include "common/base/polling.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/measurement.h"
+#include "net/rpc/part_status.h"
 #include "proxy/pipeline/pipeline_writer.h"
 #include "proxy/write/failed_index.h"
-#include "rpc/part_status.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {

@@ -6,10 +6,10 @@
 #include <string>
 #include <string_view>
 
-#include "common/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
 #include "proxy/pipeline/strand.h"
 #include "proxy/statement.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 

@@ -4,9 +4,10 @@
 #include <optional>
 #include <utility>
 
-#include "access/mongo_roles.h"
-#include "common/error_kind.h"
-#include "common/utf8.h"
+#include "cluster/access/mongo_roles.h"
+#include "common/base/error_kind.h"
+#include "common/base/utf8.h"
+#include "document/pipeline/needs.h"
 #include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
@@ -16,7 +17,6 @@
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/transaction/transaction.h"
-#include "query/needs.h"
 
 namespace terrane::proxy {
 namespace {

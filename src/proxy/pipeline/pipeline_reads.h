@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "document/pipeline/flow.h"
 #include "proxy/pipeline/pipeline_context.h"
-#include "query/flow.h"
 
 namespace terrane::proxy {
 

@@ -7,10 +7,10 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
-#include "frames/call.h"
+#include "common/base/random.h"
+#include "document/pipeline/output.h"
+#include "net/frames/call.h"
 #include "proxy/pipeline/pipeline_context.h"
-#include "query/output.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {

@@ -8,7 +8,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 
 namespace terrane::proxy {
 

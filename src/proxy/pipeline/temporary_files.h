@@ -6,8 +6,8 @@
 #include <memory>
 #include <utility>
 
-#include "common/budget.h"
-#include "query/spill.h"
+#include "common/runtime/budget.h"
+#include "document/pipeline/spill.h"
 
 namespace terrane::proxy {
 

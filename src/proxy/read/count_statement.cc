@@ -1,7 +1,7 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "proxy/read/by_value.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/key_order.h"

@@ -3,14 +3,14 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "common/base/status.h"
 #include "proxy/global/entries.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/routed_call.h"
 #include "proxy/route/router.h"
 #include "proxy/route/walk_piece.h"
-#include "routing/range_proto.h"
 
 namespace terrane::proxy {
 namespace {

@@ -2,7 +2,7 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/read/read_statements.h"

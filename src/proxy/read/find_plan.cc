@@ -2,15 +2,15 @@
 
 #include <utility>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/search/ranked_filter.h"
 #include "document/sort_order.h"
+#include "net/rpc/status.h"
 #include "proxy/read/plan_collector.h"
-#include "routing/resume_key.h"
-#include "rpc/status.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

@@ -7,7 +7,7 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "common/packed_strings.h"
+#include "common/base/packed_strings.h"
 #include "document/projection.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/replaced.h"

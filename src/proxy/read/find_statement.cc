@@ -3,9 +3,11 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/collation.h"
+#include "document/pipeline/needs.h"
 #include "document/search/meta.h"
 #include "proxy/read/by_value.h"
 #include "proxy/read/find_plan.h"
@@ -13,8 +15,6 @@
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/read/sorted_order.h"
-#include "query/needs.h"
-#include "routing/range_proto.h"
 
 namespace terrane::proxy {
 namespace {

@@ -4,8 +4,8 @@
 #include <functional>
 #include <string>
 
-#include "common/packed_strings.h"
-#include "frames/call.h"
+#include "common/base/packed_strings.h"
+#include "net/frames/call.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {

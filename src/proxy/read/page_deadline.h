@@ -4,9 +4,9 @@
 #include <chrono>
 #include <functional>
 
-#include "frames/call.h"
+#include "net/frames/call.h"
+#include "net/rpc/longest_wait.h"
 #include "proxy/statement.h"
-#include "rpc/longest_wait.h"
 
 namespace terrane::proxy {
 

@@ -3,7 +3,7 @@
 #include <optional>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::proxy {
 

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "common/packed_strings.h"
+#include "common/base/packed_strings.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/sorted_parts.h"
 

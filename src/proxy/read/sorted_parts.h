@@ -5,10 +5,10 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "cluster/routing/chunk_map.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "proxy/read/placed_documents.h"
-#include "routing/chunk_map.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

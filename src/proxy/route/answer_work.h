@@ -1,8 +1,8 @@
 // What a shard has read for an answer. Pure.
 #pragma once
 
-#include "common/ids.h"
-#include "common/search_work.h"
+#include "common/base/ids.h"
+#include "common/base/search_work.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

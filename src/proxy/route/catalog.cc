@@ -5,10 +5,10 @@
 #include <string>
 #include <utility>
 
-#include "common/collection_name.h"
-#include "common/feature_level.h"
-#include "common/status.h"
-#include "common/suggest.h"
+#include "common/base/status.h"
+#include "common/base/suggest.h"
+#include "common/limits/collection_name.h"
+#include "common/limits/feature_level.h"
 #include "document/index/index_order.h"
 #include "document/validate.h"
 #include "proxy/route/router.h"

@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/ids.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
 #include "document/collation.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
 #include "proxy/route/route_refresher.h"
-#include "routing/route_table.h"
 
 namespace terrane::proxy {
 

@@ -24,9 +24,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/clock.h"
-#include "common/ids.h"
-#include "routing/chunk_routes.h"
+#include "cluster/routing/chunk_routes.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
 
 namespace terrane::proxy {
 

@@ -1,6 +1,6 @@
 #include "proxy/route/holds.h"
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace terrane::proxy {
 namespace {

@@ -6,11 +6,11 @@
 #include <string_view>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/executor.h"
-#include "common/timer.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/clock.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/timer.h"
 #include "proxy/route/hold_queue.h"
-#include "routing/route_table.h"
 
 namespace terrane::proxy {
 

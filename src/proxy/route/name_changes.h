@@ -8,9 +8,9 @@
 #include <string>
 #include <utility>
 
-#include "common/clock.h"
-#include "common/transaction_limits.h"
-#include "routing/chunk_map.h"
+#include "cluster/routing/chunk_map.h"
+#include "common/base/clock.h"
+#include "common/limits/transaction_limits.h"
 
 namespace terrane::proxy {
 

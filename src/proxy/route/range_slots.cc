@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <map>
 
-#include "common/status.h"
-#include "routing/range_proto.h"
-#include "routing/resume_key.h"
+#include "cluster/routing/range_proto.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/status.h"
 
 namespace terrane::proxy {
 namespace {

@@ -7,10 +7,10 @@
 #include <string>
 #include <vector>
 
-#include "common/packed_strings.h"
+#include "cluster/routing/chunk_map.h"
+#include "common/base/packed_strings.h"
 #include "proxy/route/walk_page.h"
 #include "proxy/route/walk_piece.h"
-#include "routing/chunk_map.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {

@@ -1,8 +1,8 @@
 // The errors of statements whose collection has got another shard key (docs/operations/resharding.md).
 #pragma once
 
-#include "common/status.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 

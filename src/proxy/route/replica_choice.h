@@ -9,8 +9,8 @@
 #include <string_view>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/distance.h"
+#include "common/base/clock.h"
+#include "common/base/distance.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::proxy {

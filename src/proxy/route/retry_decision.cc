@@ -1,7 +1,7 @@
 #include "proxy/route/retry_decision.h"
 
-#include "common/status.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

@@ -1,13 +1,13 @@
 #include "proxy/route/routed_call.h"
 
-#include "common/status.h"
-#include "frames/errors.h"
-#include "frames/loop.h"
-#include "frames/write_watch.h"
+#include "common/base/status.h"
+#include "net/frames/errors.h"
+#include "net/frames/loop.h"
+#include "net/frames/write_watch.h"
+#include "net/rpc/status.h"
+#include "net/rpc/unary.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/retry_decision.h"
-#include "rpc/status.h"
-#include "rpc/unary.h"
 
 namespace terrane::proxy {
 namespace {

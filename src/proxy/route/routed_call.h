@@ -13,21 +13,21 @@
 #include <utility>
 #include <vector>
 
-#include "common/call_counter.h"
-#include "common/clock.h"
-#include "common/ids.h"
-#include "common/task.h"
-#include "common/timer.h"
+#include "cluster/routing/range_proto.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
+#include "common/runtime/call_counter.h"
+#include "common/runtime/task.h"
+#include "common/runtime/timer.h"
+#include "net/rpc/retry_policy.h"
+#include "net/rpc/unary.h"
 #include "proxy/route/answer_work.h"
 #include "proxy/route/holds.h"
 #include "proxy/route/route_refresher.h"
 #include "proxy/route/shard_links.h"
 #include "proxy/route/transmission.h"
 #include "proxy/transaction/evaluated_call.h"
-#include "routing/range_proto.h"
-#include "routing/route_table.h"
-#include "rpc/retry_policy.h"
-#include "rpc/unary.h"
 
 namespace terrane::proxy {
 

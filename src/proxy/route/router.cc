@@ -4,7 +4,7 @@
 #include <cstring>
 #include <numeric>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
 #include "document/filter.h"
 #include "document/filter/filter_parts.h"
@@ -12,7 +12,7 @@
 #include "document/search/ranked_filter.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

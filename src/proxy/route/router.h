@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "document/filter.h"
 #include "document/shard_key.h"
 #include "terrane/v1/common.pb.h"

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "rpc/peer_channel.h"
+#include "net/rpc/peer_channel.h"
 
 namespace terrane::proxy {
 namespace {

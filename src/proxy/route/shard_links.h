@@ -11,10 +11,10 @@
 #include <string_view>
 #include <vector>
 
+#include "cluster/routing/chunk_map.h"
+#include "net/rpc/channel.h"
+#include "net/rpc/leader_tracker.h"
 #include "proxy/route/replica_choice.h"
-#include "routing/chunk_map.h"
-#include "rpc/channel.h"
-#include "rpc/leader_tracker.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -4,8 +4,8 @@
 #include <string_view>
 
 #include "absl/status/status.h"
-#include "common/status.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 

@@ -12,13 +12,13 @@
 #include <string>
 #include <utility>
 
-#include "common/clock.h"
-#include "common/status.h"
-#include "frames/clients.h"
-#include "frames/methods.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
+#include "net/frames/clients.h"
+#include "net/frames/methods.h"
+#include "net/rpc/status.h"
+#include "net/rpc/unary.h"
 #include "proxy/route/shard_links.h"
-#include "rpc/status.h"
-#include "rpc/unary.h"
 
 namespace terrane::proxy {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "common/packed_strings.h"
+#include "common/base/packed_strings.h"
 #include "proxy/route/walk_piece.h"
 
 namespace terrane::proxy {

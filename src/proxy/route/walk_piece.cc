@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "routing/resume_key.h"
+#include "cluster/routing/resume_key.h"
 
 namespace terrane::proxy {
 

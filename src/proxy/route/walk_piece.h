@@ -6,8 +6,8 @@
 #include <string>
 #include <string_view>
 
+#include "cluster/routing/chunk_map.h"
 #include "proxy/route/router.h"
-#include "routing/chunk_map.h"
 
 namespace terrane::proxy {
 

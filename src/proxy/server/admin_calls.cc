@@ -4,13 +4,13 @@
 #include <future>
 
 #include "absl/strings/numbers.h"
-#include "access/rights.h"
-#include "common/feature_level.h"
+#include "cluster/access/rights.h"
+#include "common/limits/feature_level.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/leader_client.h"
 #include "proxy/server/diagnostics_service.h"
 #include "proxy/server/questions.h"
 #include "proxy/server/visible_parts.h"
-#include "rpc/any_method.h"
-#include "rpc/leader_client.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
 #include "terrane/v1/cluster.pb.h"

@@ -7,8 +7,8 @@
 #include <functional>
 #include <string_view>
 
-#include "access/guard.h"
-#include "frames/call.h"
+#include "cluster/access/guard.h"
+#include "net/frames/call.h"
 #include "proxy/route/route_refresher.h"
 #include "proxy/server/workload_link.h"
 

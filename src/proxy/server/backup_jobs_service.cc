@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <set>
 
-#include "rpc/any_method.h"
-#include "rpc/distances.h"
-#include "rpc/stream.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/distances.h"
+#include "net/rpc/stream.h"
 #include "terrane/v1/backup_jobs.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -3,8 +3,8 @@
 
 #include <memory>
 
+#include "cluster/routing/route_table.h"
 #include "proxy/server/forwarding.h"
-#include "routing/route_table.h"
 
 namespace terrane::proxy {
 

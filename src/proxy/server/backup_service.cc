@@ -1,7 +1,7 @@
 #include "proxy/server/backup_service.h"
 
-#include "rpc/any_method.h"
-#include "rpc/stream.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/stream.h"
 #include "terrane/v1/backup.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -1,6 +1,6 @@
 #include "proxy/server/cluster_forwarder.h"
 
-#include "rpc/stream.h"
+#include "net/rpc/stream.h"
 #include "terrane/v1/access.grpc.pb.h"
 #include "terrane/v1/cluster.grpc.pb.h"
 #include "terrane/v1/nodes.grpc.pb.h"

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "health/ask_members.h"
-#include "health/process_reports.h"
-#include "health/survivors.h"
-#include "rpc/any_method.h"
+#include "cluster/health/ask_members.h"
+#include "cluster/health/process_reports.h"
+#include "cluster/health/survivors.h"
+#include "net/rpc/any_method.h"
 #include "terrane/v1/diagnostics.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -4,10 +4,10 @@
 #include <memory>
 
 #include "absl/status/status.h"
-#include "common/known_endpoints.h"
+#include "cluster/routing/route_table.h"
+#include "common/runtime/known_endpoints.h"
+#include "net/rpc/channel.h"
 #include "proxy/server/forwarding.h"
-#include "routing/route_table.h"
-#include "rpc/channel.h"
 
 namespace terrane::proxy {
 

@@ -3,10 +3,10 @@
 #include <memory>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
+#include "net/rpc/stream.h"
+#include "net/rpc/unary.h"
 #include "proxy/read/read_statements.h"
-#include "rpc/stream.h"
-#include "rpc/unary.h"
 #include "terrane/v1/documents.grpc.pb.h"
 
 namespace terrane::proxy {

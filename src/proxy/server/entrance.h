@@ -4,15 +4,15 @@
 #include <chrono>
 #include <functional>
 
-#include "access/guard.h"
-#include "common/hybrid_clock.h"
-#include "frames/loop.h"
+#include "cluster/access/guard.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/hybrid_clock.h"
+#include "net/frames/loop.h"
 #include "proxy/document_handlers.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/route_refresher.h"
 #include "proxy/server/admin_calls.h"
 #include "proxy/transaction/transactions.h"
-#include "routing/route_table.h"
 
 namespace terrane::frames {
 class Clients;

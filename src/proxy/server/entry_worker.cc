@@ -2,8 +2,8 @@
 
 #include <future>
 
+#include "net/rpc/any_method.h"
 #include "proxy/global/entry_work.h"
-#include "rpc/any_method.h"
 
 namespace terrane::proxy {
 

@@ -1,9 +1,9 @@
 // Asks the metadata service for work on global indexes, and does it.
 #pragma once
 
-#include "common/loop_thread.h"
+#include "common/runtime/loop_thread.h"
+#include "net/rpc/leader_client.h"
 #include "proxy/statement.h"
-#include "rpc/leader_client.h"
 
 namespace terrane::proxy {
 

@@ -1,11 +1,11 @@
 // What the admin services of a proxy share. Includes gRPC.
 #pragma once
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
+#include "net/rpc/leader_client.h"
+#include "net/rpc/role_switch.h"
+#include "net/rpc/unary.h"
 #include "proxy/server/admin_calls.h"
-#include "rpc/leader_client.h"
-#include "rpc/role_switch.h"
-#include "rpc/unary.h"
 
 namespace terrane::proxy {
 

@@ -6,8 +6,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/logging.h"
-#include "health/ask_members.h"
+#include "cluster/health/ask_members.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::proxy {
 namespace {

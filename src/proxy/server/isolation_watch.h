@@ -7,9 +7,9 @@
 #include <functional>
 #include <mutex>
 
-#include "common/known_endpoints.h"
-#include "common/loop_thread.h"
-#include "routing/route_table.h"
+#include "cluster/routing/route_table.h"
+#include "common/runtime/known_endpoints.h"
+#include "common/runtime/loop_thread.h"
 
 namespace terrane::rpc {
 class ChannelPool;

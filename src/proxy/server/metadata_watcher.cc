@@ -4,15 +4,15 @@
 #include <memory>
 #include <utility>
 
-#include "common/certificate_setting.h"
-#include "common/cluster_clock.h"
-#include "common/logging.h"
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "common/limits/certificate_setting.h"
+#include "common/runtime/cluster_clock.h"
+#include "common/runtime/logging.h"
 #include "document/libraries.h"
+#include "net/rpc/peer_bindings.h"
+#include "net/rpc/retry_policy.h"
 #include "proxy/server/questions.h"
-#include "rpc/peer_bindings.h"
-#include "rpc/retry_policy.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::proxy {

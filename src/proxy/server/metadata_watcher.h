@@ -11,13 +11,13 @@
 #include <thread>
 #include <vector>
 
-#include "access/query_blocks.h"
-#include "access/user_directory.h"
-#include "common/clock.h"
-#include "common/timer.h"
+#include "cluster/access/query_blocks.h"
+#include "cluster/access/user_directory.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/clock.h"
+#include "common/runtime/timer.h"
+#include "net/rpc/leader_client.h"
 #include "proxy/route/route_refresher.h"
-#include "routing/route_table.h"
-#include "rpc/leader_client.h"
 
 namespace terrane::proxy {
 

@@ -1,6 +1,6 @@
 #include "proxy/server/open_doors.h"
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 
 namespace terrane::proxy {
 

@@ -3,10 +3,11 @@
 
 #include <chrono>
 
-#include "common/clock.h"
-#include "common/executor.h"
-#include "common/random.h"
-#include "common/timer.h"
+#include "cluster/routing/route_table.h"
+#include "common/base/clock.h"
+#include "common/base/random.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/timer.h"
 #include "proxy/document_handlers.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/holds.h"
@@ -14,7 +15,6 @@
 #include "proxy/route/shard_links.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transaction_handlers.h"
-#include "routing/route_table.h"
 
 namespace terrane::proxy {
 

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/status.h"
-#include "rpc/leader_client.h"
+#include "common/base/status.h"
+#include "net/rpc/leader_client.h"
 #include "terrane/v1/metadata.grpc.pb.h"
 
 namespace terrane::proxy {

@@ -6,10 +6,10 @@
 #include <shared_mutex>
 #include <utility>
 
-#include "access/operations.h"
-#include "common/executor.h"
-#include "common/random.h"
-#include "frames/call.h"
+#include "cluster/access/operations.h"
+#include "common/base/random.h"
+#include "common/runtime/executor.h"
+#include "net/frames/call.h"
 #include "terrane/v1/proxy_questions.pb.h"
 
 namespace terrane::rpc {

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "rpc/any_method.h"
-#include "rpc/unary.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/unary.h"
 #include "terrane/v1/backup.grpc.pb.h"
 
 namespace terrane::proxy {

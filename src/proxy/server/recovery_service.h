@@ -4,10 +4,10 @@
 
 #include <memory>
 
-#include "common/executor.h"
-#include "common/known_endpoints.h"
-#include "routing/route_table.h"
-#include "rpc/channel.h"
+#include "cluster/routing/route_table.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/known_endpoints.h"
+#include "net/rpc/channel.h"
 
 namespace grpc {
 class Service;

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "access/audit_choice.h"
-#include "access/login_mode.h"
-#include "access/request_limits.h"
-#include "common/feature_level.h"
-#include "common/hybrid_clock.h"
-#include "rpc/credentials.h"
+#include "cluster/access/audit_choice.h"
+#include "cluster/access/login_mode.h"
+#include "cluster/access/request_limits.h"
+#include "common/base/hybrid_clock.h"
+#include "common/limits/feature_level.h"
+#include "net/rpc/credentials.h"
 
 namespace terrane::rpc {
 class SharedListener;

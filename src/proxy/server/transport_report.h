@@ -1,7 +1,7 @@
 // How this proxy's requests travel to the shards, for `terrane status`.
 #pragma once
 
-#include "frames/clients.h"
+#include "net/frames/clients.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "access/needs.h"
+#include "cluster/access/needs.h"
 
 namespace terrane::proxy {
 namespace {

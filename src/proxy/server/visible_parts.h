@@ -1,7 +1,7 @@
 // Removes from answers of the admin API what a user may not see. Pure.
 #pragma once
 
-#include "access/user_directory.h"
+#include "cluster/access/user_directory.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/cluster.pb.h"
 

@@ -1,8 +1,8 @@
 #include "proxy/server/workload_link.h"
 
-#include "common/random.h"
-#include "rpc/any_method.h"
-#include "rpc/leader_client.h"
+#include "common/base/random.h"
+#include "net/rpc/any_method.h"
+#include "net/rpc/leader_client.h"
 
 namespace terrane::proxy {
 

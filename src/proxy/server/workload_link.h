@@ -3,10 +3,10 @@
 
 #include <mutex>
 
-#include "access/guard.h"
-#include "common/loop_thread.h"
-#include "routing/route_table.h"
-#include "workload/reports.h"
+#include "cluster/access/guard.h"
+#include "cluster/routing/route_table.h"
+#include "cluster/workload/reports.h"
+#include "common/runtime/loop_thread.h"
 
 namespace terrane::rpc {
 class LeaderClient;

@@ -3,13 +3,13 @@
 //
 // All attempts, also those of other proxies, have the same id and store their outcome under the same key. So at most one
 // commits. That key follows from the request alone, because the attempts may change different documents.
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
+#include "net/rpc/part_status.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transaction_handlers.h"
 #include "proxy/write/write.h"
-#include "rpc/part_status.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <mutex>
 
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

@@ -9,11 +9,11 @@
 // It never withdraws an attempt whose Commit may be stored: then only the stored outcome ends the locks.
 #include <algorithm>
 
-#include "frames/write_watch.h"
+#include "net/frames/write_watch.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/route/too_old.h"
 #include "proxy/transaction/commit_calls.h"
 #include "proxy/transaction/transaction.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

@@ -2,14 +2,14 @@
 
 #include <algorithm>
 
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 #include "document/builder.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/shard_write.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 

@@ -11,7 +11,7 @@
 #include <set>
 #include <string>
 
-#include "routing/chunk_map.h"
+#include "cluster/routing/chunk_map.h"
 
 namespace terrane::proxy {
 

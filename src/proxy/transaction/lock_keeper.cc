@@ -2,7 +2,7 @@
 
 #include <utility>
 
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 #include "proxy/route/background_call.h"
 
 namespace terrane::proxy {

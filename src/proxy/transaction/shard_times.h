@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 #include "proxy/transaction/freshness.h"
 
 namespace terrane::proxy {

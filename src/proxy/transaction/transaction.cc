@@ -4,13 +4,13 @@
 
 #include <algorithm>
 
-#include "common/feature_level.h"
-#include "common/hybrid_clock.h"
-#include "common/transaction_limits.h"
+#include "common/base/hybrid_clock.h"
+#include "common/limits/feature_level.h"
+#include "common/limits/transaction_limits.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/route/routed_call.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transactions.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

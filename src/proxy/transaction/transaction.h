@@ -14,8 +14,8 @@
 #include <string>
 #include <vector>
 
-#include "common/budget.h"
-#include "frames/call.h"
+#include "common/runtime/budget.h"
+#include "net/frames/call.h"
 #include "proxy/route/catalog.h"
 #include "proxy/transaction/freshness.h"
 #include "proxy/transaction/lock_keeper.h"

@@ -1,10 +1,10 @@
 // Commits and aborts a transaction.
+#include "net/rpc/transaction_errors.h"
 #include "proxy/document_handlers.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/commit_calls.h"
 #include "proxy/transaction/transaction.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 

@@ -1,9 +1,9 @@
 #include "proxy/transaction/transaction_handlers.h"
 
+#include "net/rpc/part_status.h"
+#include "net/rpc/scram.h"
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
-#include "rpc/part_status.h"
-#include "rpc/scram.h"
 #include "terrane/v1/transactions.grpc.pb.h"
 
 namespace terrane::proxy {

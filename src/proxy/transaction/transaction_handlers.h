@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "frames/methods.h"
+#include "net/frames/methods.h"
 #include "proxy/transaction/transactions.h"
 #include "terrane/v1/transactions.pb.h"
 

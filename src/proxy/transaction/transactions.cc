@@ -1,11 +1,11 @@
 #include "proxy/transaction/transactions.h"
 
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "net/rpc/scram.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/statement.h"
-#include "rpc/scram.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

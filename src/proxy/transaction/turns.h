@@ -6,7 +6,7 @@
 #include <mutex>
 #include <utility>
 
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 
 namespace terrane::proxy {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "common/byte_patch.h"
+#include "common/base/byte_patch.h"
 
 namespace terrane::proxy {
 

@@ -12,9 +12,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "common/transaction_limits.h"
-#include "routing/chunk_map.h"
-#include "routing/named_documents.h"
+#include "cluster/routing/chunk_map.h"
+#include "cluster/routing/named_documents.h"
+#include "common/limits/transaction_limits.h"
 
 namespace terrane::proxy {
 

@@ -5,10 +5,10 @@
 #include <map>
 #include <utility>
 
+#include "net/rpc/part_status.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
 #include "proxy/write/statement_token.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 namespace {

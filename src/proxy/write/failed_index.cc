@@ -3,9 +3,9 @@
 #include <string>
 #include <string_view>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/extended_json.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 

@@ -4,11 +4,11 @@
 #include <tuple>
 #include <utility>
 
+#include "cluster/routing/write_options.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/too_old.h"
-#include "routing/write_options.h"
 
 namespace terrane::proxy {
 namespace {

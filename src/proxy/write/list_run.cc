@@ -5,11 +5,11 @@
 #include <mutex>
 #include <utility>
 
+#include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
 #include "proxy/write/all_matches.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 namespace {

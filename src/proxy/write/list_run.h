@@ -1,7 +1,7 @@
 // Runs the statements of a write (docs/internals/writes.md). This header includes gRPC.
 #pragma once
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "proxy/statement.h"
 #include "proxy/write/write_list.h"
 

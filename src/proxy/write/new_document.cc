@@ -5,14 +5,14 @@
 #include <iterator>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "document/limits.h"
 #include "document/object_id.h"
 #include "document/validate.h"
+#include "net/rpc/status.h"
 #include "proxy/route/router.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

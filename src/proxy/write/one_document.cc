@@ -2,21 +2,21 @@
 
 #include <utility>
 
-#include "common/hybrid_clock.h"
+#include "cluster/routing/statement_keys.h"
+#include "cluster/routing/write_options.h"
+#include "common/base/hybrid_clock.h"
 #include "document/builder.h"
 #include "document/expression/expression.h"
 #include "document/object_id.h"
 #include "document/server_timestamps.h"
+#include "net/rpc/retry_id_lifetime.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/first_match.h"
 #include "proxy/write/holder_write.h"
 #include "proxy/write/own_transaction.h"
-#include "routing/statement_keys.h"
-#include "routing/write_options.h"
-#include "rpc/retry_id_lifetime.h"
-#include "rpc/transaction_errors.h"
 
 namespace terrane::proxy {
 namespace {

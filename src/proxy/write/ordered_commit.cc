@@ -4,7 +4,7 @@
 #include <set>
 #include <utility>
 
-#include "common/hybrid_clock.h"
+#include "common/base/hybrid_clock.h"
 #include "document/server_timestamps.h"
 #include "proxy/global/take_values.h"
 #include "proxy/write/own_transaction.h"

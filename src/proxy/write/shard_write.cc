@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/limits/feature_level.h"
+#include "net/rpc/part_status.h"
 #include "proxy/adapters/older_shards.h"
 #include "proxy/global/take_values.h"
-#include "routing/statement_keys.h"
-#include "rpc/part_status.h"
 
 namespace terrane::proxy {
 

@@ -5,7 +5,7 @@
 #include <optional>
 #include <string_view>
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "proxy/statement.h"
 #include "proxy/write/new_document.h"
 #include "proxy/write/write_router.h"

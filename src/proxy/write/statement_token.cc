@@ -3,13 +3,13 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/crc32c.h"
-#include "common/status.h"
-#include "common/units.h"
+#include "cluster/routing/range_proto.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "net/rpc/retry_id_lifetime.h"
 #include "proxy/route/replaced.h"
-#include "routing/range_proto.h"
-#include "routing/resume_key.h"
-#include "rpc/retry_id_lifetime.h"
 #include "terrane/v1/statement_token.pb.h"
 
 namespace terrane::proxy {

@@ -2,16 +2,16 @@
 
 #include <utility>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "cluster/routing/write_options.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
+#include "net/rpc/status.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/write/new_document.h"
 #include "proxy/write/statement_token.h"
-#include "routing/range_proto.h"
-#include "routing/write_options.h"
-#include "rpc/status.h"
 
 namespace terrane::proxy {
 namespace {

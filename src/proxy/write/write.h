@@ -4,7 +4,7 @@
 #include <optional>
 #include <string>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "proxy/global/values.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/router.h"

@@ -5,10 +5,10 @@
 #include <optional>
 #include <set>
 
-#include "common/feature_level.h"
+#include "cluster/routing/statement_keys.h"
+#include "cluster/routing/write_options.h"
+#include "common/limits/feature_level.h"
 #include "proxy/adapters/older_shards.h"
-#include "routing/statement_keys.h"
-#include "routing/write_options.h"
 
 namespace terrane::proxy {
 namespace {

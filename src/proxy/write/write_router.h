@@ -5,8 +5,8 @@
 #include <span>
 #include <vector>
 
+#include "cluster/routing/chunk_map.h"
 #include "proxy/write/write.h"
-#include "routing/chunk_map.h"
 
 namespace terrane::proxy {
 

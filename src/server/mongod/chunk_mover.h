@@ -5,8 +5,8 @@
 #include <map>
 #include <mutex>
 
-#include "common/loop_thread.h"
-#include "common/random.h"
+#include "common/base/random.h"
+#include "common/runtime/loop_thread.h"
 #include "proxy/server/admin_calls.h"
 #include "terrane/v1/cluster.pb.h"
 

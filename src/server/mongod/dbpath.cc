@@ -9,11 +9,11 @@
 #include <cerrno>
 
 #include "absl/strings/numbers.h"
-#include "common/process.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/process.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
-#include "mongo/arguments.h"
+#include "proxy/mongo/arguments.h"
 
 namespace terrane::server::mongod {
 namespace {

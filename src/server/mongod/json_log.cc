@@ -12,8 +12,8 @@
 #include "absl/strings/numbers.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
-#include "common/log_writer.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/log_writer.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 

@@ -6,8 +6,8 @@
 #include <iostream>
 
 #include "absl/strings/numbers.h"
-#include "common/version.h"
-#include "mongo/protocol/versions.h"
+#include "common/runtime/version.h"
+#include "proxy/mongo/protocol/versions.h"
 #include "server/background.h"
 #include "server/mongod/json_log.h"
 #include "server/mongod/stand_in.h"

@@ -8,8 +8,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::server::mongod {
 namespace {

@@ -4,8 +4,8 @@
 #include <future>
 #include <memory>
 
-#include "common/clock.h"
-#include "common/status.h"
+#include "common/base/clock.h"
+#include "common/base/status.h"
 #include "proxy/server/entrance.h"
 
 namespace terrane::server::mongod {

@@ -8,8 +8,8 @@
 #include <optional>
 #include <thread>
 
-#include "mongo/host.h"
-#include "mongo/shared.h"
+#include "proxy/mongo/host.h"
+#include "proxy/mongo/shared.h"
 #include "server/mongod/dbpath.h"
 #include "server/mongod/neighbours.h"
 #include "server/mongod/settings.h"

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "common/files_at_rest.h"
-#include "common/logging.h"
-#include "common/request_settings.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/limits/request_settings.h"
+#include "common/runtime/files_at_rest.h"
+#include "common/runtime/logging.h"
 #include "metadata/state/resharding.h"
 #include "server/mongod/newest_routes.h"
 #include "terrane/v1/cluster.pb.h"

@@ -7,9 +7,9 @@
 #include <string>
 #include <vector>
 
-#include "mongo/gateway.h"
-#include "node/node.h"
+#include "proxy/mongo/gateway.h"
 #include "server/mongod/options.h"
+#include "server/node/node.h"
 
 namespace terrane::server::mongod {
 

@@ -5,15 +5,15 @@
 #include <algorithm>
 
 #include "absl/strings/str_join.h"
-#include "common/logging.h"
-#include "common/process.h"
-#include "common/version.h"
-#include "mongo/monitoring/parameters.h"
-#include "node/identify.h"
-#include "rpc/address_map.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/process.h"
+#include "common/runtime/version.h"
+#include "net/rpc/address_map.h"
+#include "proxy/mongo/monitoring/parameters.h"
 #include "server/advertise.h"
 #include "server/mongod/json_log.h"
 #include "server/mongod/newest_routes.h"
+#include "server/node/identify.h"
 #include "server/start_again.h"
 
 namespace terrane::server::mongod {

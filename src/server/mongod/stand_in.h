@@ -4,8 +4,8 @@
 #include <memory>
 #include <optional>
 
-#include "frames/sockets.h"
-#include "mongo/host.h"
+#include "net/frames/sockets.h"
+#include "proxy/mongo/host.h"
 #include "server/mongod/chunk_mover.h"
 #include "server/mongod/replica_set.h"
 #include "server/mongod/resting_files.h"

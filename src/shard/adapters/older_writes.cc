@@ -2,10 +2,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/status.h"
-#include "routing/write_options.h"
-#include "rpc/part_status.h"
+#include "cluster/routing/write_options.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
+#include "net/rpc/part_status.h"
 #include "shard/write/write_path.h"
 
 namespace terrane::shard {

@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <future>
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "transfer/segment_files.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/transfer/segment_files.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

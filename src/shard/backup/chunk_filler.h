@@ -8,9 +8,9 @@
 #include <memory>
 #include <span>
 
+#include "migration/transfer/packed_records.h"
 #include "shard/backup/job_files.h"
 #include "shard/core.h"
-#include "transfer/packed_records.h"
 
 namespace terrane::shard {
 

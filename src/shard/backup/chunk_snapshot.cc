@@ -2,9 +2,9 @@
 
 #include <set>
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
 
 namespace terrane::shard {
 namespace {

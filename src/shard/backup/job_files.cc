@@ -8,9 +8,9 @@
 #include <thread>
 
 #include "absl/strings/str_format.h"
-#include "common/crc32c.h"
-#include "common/status.h"
-#include "common/utf8.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
+#include "common/base/utf8.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -11,8 +11,8 @@
 #include <string>
 #include <utility>
 
-#include "archive/shard_files.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
+#include "storage/archive/shard_files.h"
 
 namespace terrane::shard {
 

@@ -6,10 +6,10 @@
 #include <mutex>
 
 #include "absl/container/flat_hash_set.h"
-#include "archive/run_jobs.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
+#include "storage/archive/run_jobs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -5,14 +5,14 @@
 #include <set>
 
 #include "absl/functional/function_ref.h"
-#include "archive/run_jobs.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
-#include "common/time_text.h"
-#include "ownership/convert.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/base/time_text.h"
+#include "migration/ownership/convert.h"
+#include "migration/transfer/packed_records.h"
 #include "shard/backup/chunk_snapshot.h"
 #include "shard/oplog_times.h"
-#include "transfer/packed_records.h"
+#include "storage/archive/run_jobs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

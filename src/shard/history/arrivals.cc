@@ -3,9 +3,9 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/hybrid_clock.h"
-#include "ownership/convert.h"
-#include "rpc/status.h"
+#include "common/base/hybrid_clock.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

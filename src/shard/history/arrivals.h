@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

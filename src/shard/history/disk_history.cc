@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
-#include "ownership/convert.h"
-#include "rpc/transaction_errors.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/history/not_yet_at_hand.h"
 
 namespace terrane::shard {

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "common/error_kind.h"
-#include "common/hybrid_clock.h"
-#include "common/logging.h"
-#include "common/status.h"
-#include "rpc/transaction_errors.h"
+#include "common/base/error_kind.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/history/memory_overlay.h"
 #include "shard/history/not_yet_at_hand.h"
 #include "shard/request_gate.h"

@@ -24,7 +24,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 #include "shard/history/arrivals.h"
 #include "shard/history/disk_history.h"
 #include "storage/store.h"

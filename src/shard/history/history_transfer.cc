@@ -1,8 +1,8 @@
 // Passes the history of a chunk from its former owner to the new one. Both keep it on disk.
 #include <algorithm>
 
-#include "common/status.h"
-#include "ownership/convert.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
 #include "shard/history/history.h"
 
 namespace terrane::shard {

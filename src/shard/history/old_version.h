@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 #include "shard/state/indexes.h"
 
 namespace terrane::shard {

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/history/old_version.h"
 #include "shard/state/indexes.h"
 

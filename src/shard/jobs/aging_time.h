@@ -8,7 +8,7 @@
 #include <chrono>
 #include <optional>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 
 namespace terrane::shard {
 

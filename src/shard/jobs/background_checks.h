@@ -7,7 +7,7 @@
 #include <string>
 #include <utility>
 
-#include "common/periodic.h"
+#include "common/runtime/periodic.h"
 #include "shard/jobs/replica_comparison.h"
 #include "shard/jobs/scrubber.h"
 

@@ -5,11 +5,11 @@
 #include <string>
 #include <utility>
 
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/export_reader.h"
+#include "migration/transfer/long_scan.h"
 #include "shard/jobs/running_digests.h"
-#include "transfer/export_reader.h"
-#include "transfer/long_scan.h"
 
 namespace terrane::shard {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <future>
 
-#include "common/status.h"
-#include "ownership/convert.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
 #include "shard/transaction/doubts.h"
 #include "shard/transaction/transaction_path.h"
 

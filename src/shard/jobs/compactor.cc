@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/status.h"
-#include "common/units.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "common/base/units.h"
+#include "common/runtime/logging.h"
+#include "migration/ownership/state_records.h"
 
 namespace terrane::shard {
 

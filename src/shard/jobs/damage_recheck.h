@@ -6,8 +6,8 @@
 #include <functional>
 #include <string>
 
-#include "common/periodic.h"
-#include "replication/replicated_log.h"
+#include "common/runtime/periodic.h"
+#include "raft/replication/replicated_log.h"
 #include "storage/store.h"
 #include "storage/table_files.h"
 

@@ -4,15 +4,15 @@
 #include <utility>
 #include <vector>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "document/builder.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/background.h"
 #include "shard/jobs/equal_values.h"
 #include "shard/read/copy_schema.h"
 #include "shard/transaction/transaction_path.h"
-#include "transfer/background.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -12,7 +12,7 @@
 #include <tuple>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/core.h"
 #include "terrane/v1/shard.pb.h"
 

@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "common/logging.h"
-#include "common/status.h"
+#include "cluster/routing/write_options.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "document/builder.h"
 #include "document/collection_kind.h"
-#include "ownership/convert.h"
-#include "routing/write_options.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/core.h"
 #include "shard/write/write_path.h"
 

@@ -3,9 +3,9 @@
 
 #include <chrono>
 
-#include "common/hybrid_clock.h"
-#include "common/logging.h"
-#include "common/periodic.h"
+#include "common/base/hybrid_clock.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/transaction/other_shards.h"
 #include "shard/transaction/transaction_path.h"

@@ -1,9 +1,9 @@
 // Connects an import with its shard.
 #pragma once
 
-#include "rpc/channel.h"
+#include "migration/transfer/import_manager.h"
+#include "net/rpc/channel.h"
 #include "shard/core.h"
-#include "transfer/import_manager.h"
 
 namespace terrane::shard {
 

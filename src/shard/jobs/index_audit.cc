@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/utf8.h"
 #include "shard/read/copy_schema.h"
 #include "storage/digest.h"

@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/key_range.h"
+#include "common/base/key_range.h"
 #include "shard/core.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"

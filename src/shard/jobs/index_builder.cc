@@ -6,12 +6,12 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "common/logging.h"
-#include "common/status.h"
-#include "rpc/transaction_errors.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "migration/transfer/background.h"
+#include "migration/transfer/pacer.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/transaction/transaction_path.h"
-#include "transfer/background.h"
-#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -13,7 +13,7 @@
 #include <span>
 
 #include "absl/status/statusor.h"
-#include "common/periodic.h"
+#include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/jobs/duplicate_searches.h"
 #include "shard/jobs/index_steps.h"

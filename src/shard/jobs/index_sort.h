@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "ownership/ownership.h"
+#include "migration/ownership/ownership.h"
 #include "shard/state/indexes.h"
 #include "storage/entry_sorter.h"
 #include "storage/store.h"

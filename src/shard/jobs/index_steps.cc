@@ -4,8 +4,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "migration/ownership/state_records.h"
 #include "shard/jobs/equal_values.h"
 
 namespace terrane::shard {

@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "absl/status/statusor.h"
-#include "ownership/ownership.h"
+#include "migration/ownership/ownership.h"
 #include "shard/jobs/index_sort.h"
 #include "shard/state/indexes.h"
 #include "storage/store.h"

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-#include "ownership/convert.h"
+#include "common/runtime/logging.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

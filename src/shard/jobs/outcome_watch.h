@@ -8,8 +8,8 @@
 #include <map>
 #include <optional>
 
-#include "common/loop_thread.h"
-#include "ownership/ownership.h"
+#include "common/runtime/loop_thread.h"
+#include "migration/ownership/ownership.h"
 #include "shard/core.h"
 #include "shard/metadata_link.h"
 #include "terrane/v1/metadata.pb.h"

@@ -5,9 +5,9 @@
 #include <thread>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "migration/ownership/state_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

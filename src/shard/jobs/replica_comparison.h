@@ -9,10 +9,10 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "migration/transfer/peer_replicas.h"
 #include "shard/core.h"
 #include "shard/jobs/check_pace.h"
 #include "shard/jobs/running_digests.h"
-#include "transfer/peer_replicas.h"
 
 namespace terrane::shard {
 

@@ -8,13 +8,13 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
-#include "common/status.h"
-#include "rpc/leader_client.h"
-#include "rpc/reshard_entries.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
+#include "migration/transfer/pacer.h"
+#include "net/rpc/leader_client.h"
+#include "net/rpc/reshard_entries.h"
 #include "shard/jobs/reshard_steps.h"
 #include "terrane/v1/shard.grpc.pb.h"
-#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

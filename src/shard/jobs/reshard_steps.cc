@@ -6,12 +6,12 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
-#include "ownership/convert.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/transfer/pacer.h"
 #include "shard/state/rekeyed_page.h"
 #include "shard/state/rivals.h"
 #include "shard/transaction/transaction_path.h"
-#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

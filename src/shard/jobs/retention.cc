@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/logging.h"
-#include "common/strings.h"
-#include "ownership/convert.h"
-#include "ownership/retry_buckets.h"
+#include "common/base/strings.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/logging.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/retry_buckets.h"
 #include "shard/oplog_times.h"
 
 namespace terrane::shard {

@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_join.h"
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/shard_key_text.h"
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

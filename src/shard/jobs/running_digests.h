@@ -6,8 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "common/ids.h"
-#include "ownership/ownership.h"
+#include "common/base/ids.h"
+#include "migration/ownership/ownership.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

@@ -5,16 +5,16 @@
 #include <algorithm>
 #include <vector>
 
-#include "common/files_at_rest.h"
-#include "common/logging.h"
-#include "common/process.h"
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "common/runtime/files_at_rest.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/process.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/background.h"
 #include "shard/jobs/chunk_check.h"
 #include "shard/jobs/damage_recheck.h"
 #include "shard/jobs/running_digests.h"
-#include "transfer/background.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -13,13 +13,13 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "common/loop_thread.h"
+#include "common/runtime/loop_thread.h"
+#include "migration/transfer/peer_replicas.h"
 #include "shard/core.h"
 #include "shard/jobs/check_pace.h"
 #include "storage/table_files.h"
 #include "terrane/v1/condition.pb.h"
 #include "terrane/v1/shard.pb.h"
-#include "transfer/peer_replicas.h"
 
 namespace terrane::shard {
 

@@ -2,11 +2,11 @@
 
 #include <algorithm>
 
-#include "common/status.h"
-#include "common/strings.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "common/base/strings.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
-#include "common/task.h"
+#include "common/base/status.h"
+#include "common/runtime/task.h"
 #include "shard/read/request_query.h"
 #include "shard/transaction/transaction_path.h"
 

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 #include "shard/core.h"
 #include "shard/request_gate.h"
 #include "shard/state/prepared.h"

@@ -5,9 +5,9 @@
 #include <set>
 
 #include "absl/strings/str_format.h"
-#include "common/hybrid_clock.h"
-#include "common/status.h"
-#include "common/time_text.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/base/time_text.h"
 #include "shard/oplog_times.h"
 #include "shard/read/first_changes.h"
 #include "shard/state/change_notes.h"

@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/validate.h"
-#include "ownership/state_records.h"
-#include "rpc/status.h"
+#include "migration/ownership/state_records.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

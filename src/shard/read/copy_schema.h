@@ -6,9 +6,9 @@
 #include <string_view>
 
 #include "absl/status/statusor.h"
-#include "search/executor.h"
 #include "shard/core.h"
 #include "shard/state/indexes.h"
+#include "storage/planner/executor.h"
 
 namespace terrane::shard {
 

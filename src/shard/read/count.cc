@@ -2,7 +2,7 @@
 
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/filter/filter_node.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/read_path.h"

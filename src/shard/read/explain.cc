@@ -1,6 +1,6 @@
 // Searches a range and says how, in sentences.
 #include "absl/strings/str_join.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 

@@ -3,9 +3,9 @@
 #include <set>
 #include <utility>
 
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "common/base/status.h"
 #include "document/builder.h"
-#include "routing/range_proto.h"
 #include "shard/read/first_match.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"

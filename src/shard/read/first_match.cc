@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/filter/filter_node.h"
 #include "document/index/index_order.h"
 #include "document/search/ranked_filter.h"

@@ -4,11 +4,11 @@
 #include <string>
 #include <string_view>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/index/long_values.h"
 #include "document/validate.h"
-#include "rpc/status.h"
-#include "search/intervals.h"
+#include "net/rpc/status.h"
+#include "storage/planner/intervals.h"
 
 namespace terrane::shard {
 namespace {

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/status.h"
-#include "search/query.h"
+#include "storage/planner/query.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::shard {

@@ -7,7 +7,7 @@
 #include <string_view>
 #include <utility>
 
-#include "common/packed_strings.h"
+#include "common/base/packed_strings.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

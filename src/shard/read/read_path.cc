@@ -5,12 +5,12 @@
 #include <string_view>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/expression/expression.h"
 #include "document/filter.h"
 #include "document/projection.h"
-#include "ownership/convert.h"
-#include "rpc/status.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
 #include "shard/read/request_query.h"
 #include "shard/request_gate.h"
 #include "shard/transaction/transaction_path.h"

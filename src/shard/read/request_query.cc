@@ -2,9 +2,9 @@
 
 #include <optional>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/search/ranked_filter.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 

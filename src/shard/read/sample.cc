@@ -5,10 +5,10 @@
 #include <map>
 #include <set>
 
-#include "common/random.h"
-#include "common/status.h"
+#include "common/base/random.h"
+#include "common/base/status.h"
 #include "document/builder.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/state_records.h"
 #include "shard/read/copy_schema.h"
 
 namespace terrane::shard {

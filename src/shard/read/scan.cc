@@ -2,8 +2,8 @@
 #include <algorithm>
 #include <functional>
 
-#include "common/crc32c.h"
-#include "common/status.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
 #include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"

@@ -4,11 +4,11 @@
 #include <map>
 #include <tuple>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "cluster/routing/range_proto.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/filter/filter_node.h"
-#include "ownership/state_records.h"
-#include "routing/range_proto.h"
+#include "migration/ownership/state_records.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/index_span.h"
 #include "shard/read/request_query.h"

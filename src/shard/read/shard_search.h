@@ -8,9 +8,9 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "search/executor.h"
 #include "shard/core.h"
 #include "shard/read/page_time.h"
+#include "storage/planner/executor.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

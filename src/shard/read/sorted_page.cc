@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"

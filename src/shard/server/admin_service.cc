@@ -5,22 +5,22 @@
 #include <set>
 #include <utility>
 
-#include "common/status.h"
+#include "cluster/routing/library_versions.h"
+#include "common/base/status.h"
 #include "document/shard_key.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "routing/library_versions.h"
-#include "rpc/unary.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/background.h"
+#include "migration/transfer/background_audit.h"
+#include "migration/transfer/export_reader.h"
+#include "migration/transfer/pacer.h"
+#include "net/rpc/unary.h"
 #include "shard/jobs/compactor.h"
 #include "shard/jobs/index_audit.h"
 #include "shard/jobs/replica_comparison.h"
 #include "shard/server/describe_copies.h"
 #include "shard/server/replica_changes.h"
 #include "terrane/v1/shard.grpc.pb.h"
-#include "transfer/background.h"
-#include "transfer/background_audit.h"
-#include "transfer/export_reader.h"
-#include "transfer/pacer.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

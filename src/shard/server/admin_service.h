@@ -6,7 +6,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 #include "shard/core.h"
 #include "shard/server/statistics.h"
 #include "terrane/v1/shard.pb.h"

@@ -4,12 +4,12 @@
 #include <cstdlib>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/hybrid_clock.h"
-#include "common/logging.h"
-#include "common/status.h"
-#include "rpc/peer_bindings.h"
-#include "rpc/status.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
+#include "common/runtime/logging.h"
+#include "net/rpc/peer_bindings.h"
+#include "net/rpc/status.h"
 #include "shard/server/replica_changes.h"
 
 namespace terrane::shard {

@@ -13,8 +13,8 @@
 #include <string>
 #include <vector>
 
-#include "common/cluster_clock.h"
-#include "common/periodic.h"
+#include "common/runtime/cluster_clock.h"
+#include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/metadata_link.h"
 #include "shard/server/statistics.h"

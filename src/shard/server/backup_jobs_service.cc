@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/machine_cores.h"
-#include "rpc/stream.h"
+#include "common/runtime/machine_cores.h"
+#include "net/rpc/stream.h"
 #include "shard/backup/load_job.h"
 #include "shard/backup/save_jobs.h"
 #include "terrane/v1/backup_jobs.grpc.pb.h"

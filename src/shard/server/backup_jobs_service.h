@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 #include "shard/backup/chunk_filler.h"
 #include "shard/core.h"
 

@@ -1,7 +1,7 @@
 #include "shard/server/backup_service.h"
 
-#include "ownership/convert.h"
-#include "rpc/stream.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/stream.h"
 #include "shard/backup/chunk_snapshot.h"
 #include "shard/server/admin_service.h"
 #include "terrane/v1/backup.grpc.pb.h"

@@ -5,7 +5,7 @@
 
 #include <memory>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
 #include "shard/core.h"
 
 namespace grpc {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <future>
 
-#include "rpc/transaction_errors.h"
-#include "rpc/unary.h"
+#include "net/rpc/transaction_errors.h"
+#include "net/rpc/unary.h"
 #include "shard/read/change_page.h"
 #include "shard/transaction/transaction_path.h"
 #include "terrane/v1/changes.grpc.pb.h"

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <set>
 
-#include "common/status.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "migration/ownership/state_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

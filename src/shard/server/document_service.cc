@@ -3,11 +3,11 @@
 #include <functional>
 #include <type_traits>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/work_meter.h"
-#include "frames/methods.h"
-#include "rpc/transaction_errors.h"
-#include "rpc/unary.h"
+#include "net/frames/methods.h"
+#include "net/rpc/transaction_errors.h"
+#include "net/rpc/unary.h"
 #include "shard/read/causal_read.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/write/write_brake.h"

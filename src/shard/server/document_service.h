@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "frames/methods.h"
+#include "net/frames/methods.h"
 #include "shard/core.h"
 #include "shard/read/read_path.h"
 #include "shard/write/write_path.h"

@@ -2,10 +2,10 @@
 
 #include <utility>
 
-#include "common/logging.h"
-#include "common/machine_cores.h"
-#include "ownership/convert.h"
-#include "rpc/unary.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/machine_cores.h"
+#include "migration/ownership/convert.h"
+#include "net/rpc/unary.h"
 #include "shard/jobs/collection_drop.h"
 #include "shard/jobs/index_builder.h"
 #include "shard/jobs/reshard_sender.h"

@@ -3,10 +3,10 @@
 
 #include <memory>
 
-#include "common/executor.h"
+#include "common/runtime/executor.h"
+#include "migration/transfer/import_controller.h"
 #include "shard/core.h"
 #include "shard/jobs/splitter.h"
-#include "transfer/import_controller.h"
 
 namespace grpc {
 class Service;

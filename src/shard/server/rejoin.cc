@@ -9,13 +9,13 @@
 #include <thread>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/process.h"
-#include "common/status.h"
-#include "replication/file_system.h"
-#include "replication/identity.h"
-#include "replication/state_mark.h"
-#include "replication/unusable.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
+#include "common/runtime/process.h"
+#include "raft/replication/file_system.h"
+#include "raft/replication/identity.h"
+#include "raft/replication/state_mark.h"
+#include "raft/replication/unusable.h"
 
 namespace terrane::shard {
 namespace {

@@ -4,10 +4,10 @@
 #include <future>
 #include <memory>
 
-#include "common/status.h"
-#include "replication/member_change.h"
-#include "replication/planned_stop.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
+#include "raft/replication/member_change.h"
+#include "raft/replication/planned_stop.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "replication/replicated_log.h"
+#include "common/base/clock.h"
+#include "raft/replication/replicated_log.h"
 #include "shard/core.h"
 #include "terrane/v1/shard.pb.h"
 

@@ -9,12 +9,12 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/hybrid_clock.h"
-#include "common/store_memory.h"
-#include "common/transaction_limits.h"
-#include "replication/replicated_log.h"
-#include "rpc/credentials.h"
+#include "common/base/clock.h"
+#include "common/base/hybrid_clock.h"
+#include "common/limits/transaction_limits.h"
+#include "common/runtime/store_memory.h"
+#include "net/rpc/credentials.h"
+#include "raft/replication/replicated_log.h"
 #include "shard/jobs/check_pace.h"
 
 namespace terrane {

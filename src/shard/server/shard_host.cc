@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/scheduler.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/scheduler.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {

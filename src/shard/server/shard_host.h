@@ -8,9 +8,9 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/executor.h"
-#include "common/timer.h"
-#include "replication/replicated_log.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/timer.h"
+#include "raft/replication/replicated_log.h"
 #include "shard/core.h"
 #include "shard/read/read_path.h"
 #include "shard/write/write_brake.h"

@@ -2,7 +2,7 @@
 
 #include <memory>
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::shard {

@@ -3,8 +3,8 @@
 
 #include <chrono>
 
-#include "common/line_limit.h"
-#include "frames/gate.h"
+#include "common/runtime/line_limit.h"
+#include "net/frames/gate.h"
 
 namespace terrane::shard {
 

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/logging.h"
-#include "common/units.h"
+#include "common/base/units.h"
+#include "common/runtime/logging.h"
 
 namespace terrane::shard {
 namespace {

@@ -13,10 +13,10 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/periodic.h"
+#include "common/base/clock.h"
+#include "common/runtime/periodic.h"
+#include "migration/transfer/peer_replicas.h"
 #include "storage/store.h"
-#include "transfer/peer_replicas.h"
 
 namespace terrane::shard {
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/hybrid_clock.h"
-#include "ownership/state_records.h"
+#include "common/base/hybrid_clock.h"
+#include "migration/ownership/state_records.h"
 #include "shard/write/write_brake.h"
 
 namespace terrane::shard {

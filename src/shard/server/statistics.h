@@ -4,8 +4,8 @@
 #include <chrono>
 #include <mutex>
 
-#include "common/metrics.h"
-#include "common/store_memory.h"
+#include "common/runtime/metrics.h"
+#include "common/runtime/store_memory.h"
 #include "shard/core.h"
 #include "shard/server/stored_figures.h"
 #include "terrane/v1/metadata_state.pb.h"

@@ -1,6 +1,6 @@
 #include "shard/server/transaction_service.h"
 
-#include "rpc/unary.h"
+#include "net/rpc/unary.h"
 #include "shard/transaction/transaction_path.h"
 #include "terrane/v1/shard.grpc.pb.h"
 

@@ -4,11 +4,11 @@
 #include <optional>
 
 #include "absl/cleanup/cleanup.h"
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/runtime/logging.h"
 #include "document/work_meter.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -2,7 +2,7 @@
 // who follows it misses nothing. The oplog has the resulting changes, with the deletions.
 #include <algorithm>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/bytes.h"
 #include "document/key_encoding.h"
 #include "shard/state/applier.h"

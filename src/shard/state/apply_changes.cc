@@ -3,9 +3,9 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "document/builder.h"
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 #include "shard/state/applier.h"
 #include "shard/state/write_gate.h"
 

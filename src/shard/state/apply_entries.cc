@@ -6,9 +6,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
 #include "shard/state/applier.h"
 #include "storage/segment.h"
 

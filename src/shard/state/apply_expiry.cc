@@ -3,8 +3,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
-#include "ownership/retry_buckets.h"
+#include "common/base/status.h"
+#include "migration/ownership/retry_buckets.h"
 #include "shard/state/applier.h"
 
 namespace terrane::shard {

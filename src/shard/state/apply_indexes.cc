@@ -3,8 +3,8 @@
 #include <set>
 #include <utility>
 
-#include "common/status.h"
-#include "ownership/ownership_result.h"
+#include "common/base/status.h"
+#include "migration/ownership/ownership_result.h"
 #include "shard/state/applier.h"
 
 namespace terrane::shard {

@@ -5,10 +5,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/ownership_result.h"
-#include "rpc/transaction_errors.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/ownership_result.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/applier.h"
 #include "shard/state/late_resolves.h"
 

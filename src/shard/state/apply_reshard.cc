@@ -4,8 +4,8 @@
 #include <utility>
 #include <vector>
 
-#include "common/status.h"
-#include "ownership/convert.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
 #include "shard/state/applier.h"
 #include "shard/state/rekeyed_page.h"
 #include "shard/state/rivals.h"

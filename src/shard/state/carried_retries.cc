@@ -2,8 +2,8 @@
 
 #include <map>
 
-#include "common/error_kind.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
 #include "document/key_encoding.h"
 
 namespace terrane::shard {

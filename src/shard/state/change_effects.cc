@@ -7,9 +7,9 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
-#include "common/byte_patch.h"
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "common/base/byte_patch.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/shard_key.h"
 #include "shard/state/change_notes.h"
 #include "shard/state/latches.h"

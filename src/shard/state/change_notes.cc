@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/byte_patch.h"
-#include "common/status.h"
+#include "common/base/byte_patch.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "document/update/update_description.h"

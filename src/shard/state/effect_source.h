@@ -7,10 +7,10 @@
 #include <cstdint>
 
 #include "absl/functional/function_ref.h"
-#include "common/executor.h"
-#include "common/side_by_side.h"
+#include "common/runtime/executor.h"
+#include "common/runtime/side_by_side.h"
 #include "document/work_meter.h"
-#include "ownership/ownership.h"
+#include "migration/ownership/ownership.h"
 #include "shard/state/indexes.h"
 #include "storage/apply_batch.h"
 

@@ -7,7 +7,7 @@
 #include <memory>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/state/entry_level.h"
 #include "shard/state/latches.h"
 #include "shard/state/prepared.h"

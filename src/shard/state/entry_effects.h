@@ -14,7 +14,7 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/status/status.h"
-#include "replication/state_machine.h"
+#include "raft/replication/state_machine.h"
 #include "shard/state/change_effects.h"
 #include "shard/state/unique_check.h"
 #include "terrane/v1/shard_log.pb.h"

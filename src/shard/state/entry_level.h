@@ -1,10 +1,10 @@
-// The feature level of each kind of log entry (common/feature_level.h).
+// The feature level of each kind of log entry (common/limits/feature_level.h).
 #pragma once
 
 #include <algorithm>
 #include <cstdint>
 
-#include "common/feature_level.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "terrane/v1/shard_log.pb.h"
 

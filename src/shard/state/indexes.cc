@@ -2,15 +2,15 @@
 
 #include <algorithm>
 
-#include "common/error_kind.h"
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "common/base/error_kind.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/collection_kind.h"
 #include "document/extended_json.h"
 #include "document/key_encoding.h"
-#include "ownership/ownership_result.h"
-#include "rpc/duplicate_values.h"
-#include "rpc/status.h"
+#include "migration/ownership/ownership_result.h"
+#include "net/rpc/duplicate_values.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -31,11 +31,11 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/shared_table.h"
+#include "common/base/ids.h"
+#include "common/base/shared_table.h"
 #include "document/index/index_key.h"
 #include "document/validator.h"
-#include "ownership/ownership.h"
+#include "migration/ownership/ownership.h"
 #include "storage/apply_batch.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard_log.pb.h"

@@ -1,8 +1,8 @@
 // Indexes: the steps of a build from sorted files.
 #include <algorithm>
 
-#include "common/status.h"
-#include "ownership/ownership_result.h"
+#include "common/base/status.h"
+#include "migration/ownership/ownership_result.h"
 #include "shard/state/indexes.h"
 
 namespace terrane::shard {

@@ -1,9 +1,9 @@
 #include "shard/state/kept_views.h"
 
-#include "common/status.h"
-#include "ownership/convert.h"
-#include "ownership/state_records.h"
-#include "transfer/export_reader.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/ownership/state_records.h"
+#include "migration/transfer/export_reader.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -8,8 +8,8 @@
 #include <mutex>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
-#include "common/ids.h"
+#include "common/base/clock.h"
+#include "common/base/ids.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"
 

@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/executor.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
+#include "common/runtime/executor.h"
 
 namespace terrane::shard {
 

@@ -9,8 +9,8 @@
 #include <string>
 #include <string_view>
 
-#include "common/hybrid_clock.h"
-#include "common/status.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {

@@ -11,7 +11,7 @@
 #include <memory>
 #include <mutex>
 
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 #include "shard/state/prepared.h"
 
 namespace terrane::shard {

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "ownership/convert.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

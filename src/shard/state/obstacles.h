@@ -8,9 +8,9 @@
 #include <map>
 #include <vector>
 
-#include "common/ids.h"
-#include "common/key_range.h"
-#include "ownership/ownership.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
+#include "migration/ownership/ownership.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {

@@ -15,8 +15,8 @@
 #include <set>
 
 #include "absl/status/status.h"
-#include "common/executor.h"
-#include "common/ids.h"
+#include "common/base/ids.h"
+#include "common/runtime/executor.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
 

@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/status.h"
-#include "ownership/convert.h"
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/ids.h"
-#include "common/key_range.h"
+#include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "shard/state/latches.h"
 #include "storage/apply_batch.h"
 #include "storage/read_view.h"

@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
-#include "common/status.h"
-#include "rpc/status.h"
+#include "common/base/status.h"
+#include "net/rpc/status.h"
 #include "shard/state/entry_level.h"
 #include "shard/state/write_gate.h"
 

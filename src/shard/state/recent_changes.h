@@ -9,7 +9,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
-#include "common/long_polls.h"
+#include "common/runtime/long_polls.h"
 
 namespace terrane::shard {
 

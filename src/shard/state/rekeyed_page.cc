@@ -4,13 +4,13 @@
 #include <optional>
 #include <utility>
 
-#include "common/status.h"
+#include "cluster/routing/resume_key.h"
+#include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key.h"
 #include "document/utf8.h"
-#include "ownership/convert.h"
-#include "routing/resume_key.h"
+#include "migration/ownership/convert.h"
 #include "shard/jobs/retention.h"
 #include "shard/state/carried_retries.h"
 

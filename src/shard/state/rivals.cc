@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/strings.h"
+#include "common/base/strings.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "shard/state/rekeyed_page.h"

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "shard/state/change_effects.h"
 #include "shard/state/prepared.h"
 

@@ -8,7 +8,7 @@
 #include <map>
 #include <memory>
 
-#include "common/ids.h"
+#include "common/base/ids.h"
 
 namespace terrane::shard {
 

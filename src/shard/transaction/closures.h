@@ -9,7 +9,7 @@
 #include <set>
 #include <vector>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/state/prepared.h"
 
 namespace terrane::shard {

@@ -7,7 +7,7 @@
 #include <any>
 #include <iterator>
 
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/transaction/transaction_write.h"
 
 namespace terrane::shard {

@@ -2,8 +2,8 @@
 
 #include <set>
 
-#include "common/logging.h"
-#include "rpc/transaction_errors.h"
+#include "common/runtime/logging.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {

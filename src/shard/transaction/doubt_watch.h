@@ -2,7 +2,7 @@
 // logs the answer. No timer ends a lock by itself, because the transaction may have committed.
 #pragma once
 
-#include "common/periodic.h"
+#include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/transaction/doubts.h"
 #include "shard/transaction/other_shards.h"

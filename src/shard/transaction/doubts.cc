@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "common/hybrid_clock.h"
-#include "common/status.h"
+#include "common/base/hybrid_clock.h"
+#include "common/base/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/state/prepared.h"
 #include "terrane/v1/metadata.pb.h"
 #include "terrane/v1/shard.pb.h"

@@ -8,12 +8,12 @@
 //   7. wait for the writes of these documents that have begun before their locks, because they cause a conflict
 #include <algorithm>
 
-#include "common/error_kind.h"
-#include "frames/methods.h"
-#include "ownership/convert.h"
-#include "routing/named_documents.h"
-#include "routing/statement_keys.h"
-#include "rpc/transaction_errors.h"
+#include "cluster/routing/named_documents.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/base/error_kind.h"
+#include "migration/ownership/convert.h"
+#include "net/frames/methods.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/request_gate.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"

@@ -3,7 +3,7 @@
 #include <iterator>
 #include <utility>
 
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

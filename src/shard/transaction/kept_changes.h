@@ -8,7 +8,7 @@
 #include <mutex>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/history/memory_overlay.h"
 #include "shard/transaction/lock_table.h"
 #include "terrane/v1/shard.pb.h"

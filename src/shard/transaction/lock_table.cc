@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <functional>
 
-#include "common/transaction_limits.h"
+#include "common/limits/transaction_limits.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -17,7 +17,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/state/latches.h"
 #include "terrane/v1/shard.pb.h"
 

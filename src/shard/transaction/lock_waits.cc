@@ -2,7 +2,7 @@
 #include <algorithm>
 #include <future>
 
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/entry_level.h"
 #include "shard/transaction/transaction_path.h"
 

@@ -1,7 +1,7 @@
 #include "shard/transaction/other_shards.h"
 
-#include "common/status.h"
-#include "rpc/leader_client.h"
+#include "common/base/status.h"
+#include "net/rpc/leader_client.h"
 #include "terrane/v1/shard.grpc.pb.h"
 
 namespace terrane::shard {

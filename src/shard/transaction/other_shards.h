@@ -7,7 +7,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "rpc/channel.h"
+#include "net/rpc/channel.h"
 #include "shard/metadata_link.h"
 #include "terrane/v1/shard.pb.h"
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/read/copy_schema.h"
 #include "shard/transaction/overlay_cursors.h"
 

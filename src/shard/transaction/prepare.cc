@@ -2,7 +2,7 @@
 // applies or forgets their changes.
 #include <any>
 
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/entry_level.h"
 #include "shard/transaction/transaction_write.h"
 

@@ -1,7 +1,7 @@
 // What the leader tells and promises about the times of its entries.
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {

@@ -1,7 +1,7 @@
 #include "shard/transaction/transaction_statement.h"
 
 #include "document/key_encoding.h"
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/read/copy_schema.h"
 #include "shard/request_gate.h"
 #include "shard/state/carried_retries.h"

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "common/error_kind.h"
-#include "common/transaction_limits.h"
-#include "rpc/transaction_errors.h"
+#include "common/base/error_kind.h"
+#include "common/limits/transaction_limits.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/read/copy_schema.h"
 #include "shard/state/entry_level.h"
 #include "shard/write/document_check.h"

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "common/transaction_limits.h"
-#include "rpc/transaction_errors.h"
+#include "common/limits/transaction_limits.h"
+#include "net/rpc/transaction_errors.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -12,7 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
-#include "common/timer.h"
+#include "common/runtime/timer.h"
 #include "shard/transaction/lock_table.h"
 
 namespace terrane::shard {

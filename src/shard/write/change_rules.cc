@@ -1,7 +1,7 @@
 // The rules for a change that reach beyond its chunk: one `_id` on a shard, global indexes, and one document from equal upserts.
 #include <algorithm>
 
-#include "rpc/transaction_errors.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/applier.h"
 #include "shard/state/proposer.h"
 #include "shard/transaction/transaction_statement.h"

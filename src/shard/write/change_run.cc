@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/status.h"
-#include "routing/statement_keys.h"
-#include "rpc/status.h"
-#include "rpc/transaction_errors.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
+#include "net/rpc/status.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/unique_check.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"

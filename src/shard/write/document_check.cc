@@ -1,9 +1,9 @@
 #include "shard/write/document_check.h"
 
-#include "common/logging.h"
+#include "common/runtime/logging.h"
 #include "document/builder.h"
 #include "document/work_meter.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/transaction/transaction_statement.h"
 
 namespace terrane::shard {

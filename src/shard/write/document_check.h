@@ -4,7 +4,7 @@
 #include <optional>
 #include <string_view>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "shard/core.h"
 #include "shard/state/indexes.h"
 

@@ -3,15 +3,15 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "cluster/routing/write_options.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "document/object_id.h"
 #include "document/search/ranked_filter.h"
 #include "document/server_timestamps.h"
 #include "document/validate.h"
-#include "routing/write_options.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/request_query.h"
 #include "shard/transaction/transaction_statement.h"

@@ -10,10 +10,10 @@
 #include <memory>
 #include <utility>
 
-#include "common/status.h"
-#include "routing/statement_keys.h"
-#include "rpc/part_status.h"
-#include "rpc/transaction_errors.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/base/status.h"
+#include "net/rpc/part_status.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/read/shard_search.h"
 #include "shard/retry_records.h"
 #include "shard/write/change_run.h"

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/byte_patch.h"
+#include "common/base/byte_patch.h"
 #include "shard/state/indexes.h"
 
 namespace terrane::shard {

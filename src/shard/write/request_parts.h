@@ -4,7 +4,7 @@
 #include <span>
 
 #include "absl/status/status.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {

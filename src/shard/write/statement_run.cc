@@ -5,9 +5,9 @@
 #include <memory>
 #include <utility>
 
-#include "common/status.h"
-#include "routing/statement_keys.h"
-#include "rpc/part_status.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/base/status.h"
+#include "net/rpc/part_status.h"
 #include "shard/read/first_match.h"
 #include "shard/retry_records.h"
 #include "shard/write/change_run.h"

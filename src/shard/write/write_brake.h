@@ -7,7 +7,7 @@
 #include <cstddef>
 #include <mutex>
 
-#include "common/clock.h"
+#include "common/base/clock.h"
 #include "storage/store.h"
 
 namespace terrane::shard {

@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <mutex>
 
-#include "common/status.h"
-#include "frames/loop.h"
-#include "rpc/status.h"
-#include "rpc/transaction_errors.h"
+#include "common/base/status.h"
+#include "net/frames/loop.h"
+#include "net/rpc/status.h"
+#include "net/rpc/transaction_errors.h"
 #include "shard/state/write_gate.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"

@@ -11,7 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "document/filter.h"
 #include "shard/core.h"
 #include "shard/request_gate.h"

@@ -2,12 +2,12 @@
 
 #include <utility>
 
-#include "common/feature_level.h"
-#include "common/status.h"
+#include "cluster/routing/statement_keys.h"
+#include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/limits.h"
 #include "document/validate.h"
-#include "routing/statement_keys.h"
-#include "rpc/status.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

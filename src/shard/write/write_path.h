@@ -4,7 +4,7 @@
 // No thread waits between the steps. A repeated write gets the answer of the first one.
 #pragma once
 
-#include "common/task.h"
+#include "common/runtime/task.h"
 #include "shard/core.h"
 #include "shard/write/waiting_groups.h"
 #include "terrane/v1/shard.pb.h"

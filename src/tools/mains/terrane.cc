@@ -2,7 +2,7 @@
 #include <cstdlib>
 #include <iostream>
 
-#include "geo/library.h"
+#include "document/geo/library.h"
 #include "tools/cli.h"
 
 int main(int argc, char** argv) {

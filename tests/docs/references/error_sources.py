@@ -55,7 +55,7 @@ def read_enum(source: Path, file: str, declaration: str) -> dict[str, Constant]:
 
 def read_general_codes(source: Path) -> dict[str, str]:
     """What the caller should do after each code; empty where the name says it."""
-    file = "src/common/status.h"
+    file = "src/common/base/status.h"
     meanings = {}
     for line in body(source, file, "The code tells the caller what to do next:\n", "#pragma").splitlines():
         parts = match_whole(r"// +(?:k(\w+) +(.+)|(k.+): as their names say)", line, file)
@@ -79,8 +79,8 @@ def read_reasons(source: Path) -> list[Reason]:
 
 def read_mongo_codes(source: Path) -> list[MongoCode]:
     """Those that have a cause in the table, or that other code names."""
-    file = "src/mongo/protocol/error_table.cc"
-    constants = read_enum(source, "src/mongo/protocol/error_table.h", "enum class Code : int32_t")
+    file = "src/proxy/mongo/protocol/error_table.cc"
+    constants = read_enum(source, "src/proxy/mongo/protocol/error_table.h", "enum class Code : int32_t")
     text = without_comment_lines(body(source, file, "std::vector<ErrorRow>{\n", "\n  };"))
     codes = []
     for row in match_all(r'\{Code::k(\w+),\s*"(\w*)"(?:,\s*\{([^{}]*)\})?(?:,\s*Repeat::k(\w+))?\}', text, file):
@@ -94,7 +94,7 @@ def read_mongo_codes(source: Path) -> list[MongoCode]:
 
 
 def read_mistake_codes(source: Path) -> list[MistakeCodes]:
-    file = "src/mongo/protocol/mistake_codes.cc"
+    file = "src/proxy/mongo/protocol/mistake_codes.cc"
     text = without_comment_lines(body(source, file, "kRows[] = {\n", "\n  };"))
     return [MistakeCodes([subject[1] for subject in match_all(r'"([^"]+)"', row[1], file)] if row[1] else [],
                          [(one[1], int(one[2]), one[3] or "") for one in match_all(r'\{k(\w+),\s*(\d+)(?:,\s*"([^"]+)")?\}', row[2], file)])

@@ -92,7 +92,7 @@ def exit_section(source: Path) -> list[str]:
     def meaning(name: str, constant: Constant) -> str:
         return prose(constant.comment) or words(name.removeprefix("Exit"))
 
-    general = error_sources.read_enum(source, "src/common/process.h", "enum ExitCode : int")
+    general = error_sources.read_enum(source, "src/common/runtime/process.h", "enum ExitCode : int")
     rows = [(constant.number, meaning(name, constant)) for name, constant in general.items()]
     rows += [(constant.number, f"only `terrane-mongod`: {meaning(name, constant)}")
              for name, constant in error_sources.read_mongod_exit_codes(source).items()]
@@ -105,7 +105,7 @@ def exit_section(source: Path) -> list[str]:
 
 def write(source: Path) -> str:
     reasons = error_sources.read_reasons(source)
-    kinds = describe_kinds(error_sources.read_enum(source, "src/common/error_kind.h", "enum class ErrorKind : uint8_t"))
+    kinds = describe_kinds(error_sources.read_enum(source, "src/common/base/error_kind.h", "enum class ErrorKind : uint8_t"))
     return page("Errors", IDEA, "the definitions of the errors in `src/` and `proto/`",
                 [*grpc_section(source, reasons), *reasons_section(reasons), *mongo_section(error_sources.read_mongo_codes(source), kinds),
                  *mistakes_section(error_sources.read_mistake_codes(source)), *exit_section(source)])

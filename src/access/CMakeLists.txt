@@ -1,1 +1,0 @@
-terrane_library(access DEPS query workload rpc PkgConfig::IDN)

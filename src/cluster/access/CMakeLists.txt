@@ -1,0 +1,1 @@
+terrane_library(access DEPS pipeline workload rpc PkgConfig::IDN)

@@ -1,0 +1,2 @@
+terrane_library(pipeline DEPS document)
+terrane_hot(pipeline)

@@ -1,0 +1,200 @@
+#include "migration/transfer/import_segments.h"
+
+#include <utility>
+
+#include "common/base/status.h"
+#include "migration/ownership/convert.h"
+#include "migration/transfer/background.h"
+#include "migration/transfer/packed_records.h"
+
+namespace terrane::shard {
+namespace v1 = terrane::v1;
+namespace {
+
+constexpr size_t kReady = 2;
+
+template <typename Add>
+absl::Status ForEachRecord(const v1::SegmentBatch* batch, const Add& add) {
+  for (std::string_view packed = batch->packed(); !packed.empty();) {
+    PackedRecord record;
+    if (!record.TakeFrom(&packed)) return DataLoss("a message of the source ends within a record");
+    TERRANE_RETURN_IF_ERROR(add(record));
+  }
+  // A source of an older version sends these instead.
+  for (const v1::Change& change : batch->documents())
+    TERRANE_RETURN_IF_ERROR(add({true, change.shard_key(), change.id(), change.document()}));
+  for (const v1::Change& change : batch->retries())
+    TERRANE_RETURN_IF_ERROR(add({false, change.shard_key(), change.id(), change.retry()}));
+  return absl::OkStatus();
+}
+
+void KeepRecord(const PackedRecord& record, ReadySegment* segment) {
+  v1::Change& change = *segment->records->add_changes();
+  change.mutable_shard_key()->assign(record.shard_key);
+  change.mutable_id()->assign(record.id);
+  (record.is_document ? change.mutable_document() : change.mutable_retry())->assign(record.value);
+  storage::ChunkDigest& digest = segment->built.digest;
+  (record.is_document ? digest.documents : digest.retries).bytes += std::ssize(record.value);
+}
+
+// Without a writer, the segment keeps the records.
+absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, ReadySegment* segment) {
+  if (segment->position.value() != 0 && segment->position.value() != batch->position()) {
+    return Internal("a segment reflects two positions");
+  }
+  segment->position = Position(batch->position());
+  v1::RetryRecord retry;
+  const auto add = [&](const PackedRecord& record) {
+    if (!record.is_document && !retry.ParseFromArray(record.value.data(), static_cast<int>(record.value.size())))
+      return DataLoss("a retry record of the source cannot be read");
+    if (writer == nullptr) {
+      KeepRecord(record, segment);
+      return absl::OkStatus();
+    }
+    if (record.is_document) return writer->AddDocument(record.shard_key, record.id, record.value);
+    return writer->AddRetry(record.shard_key, record.id, retry.id().session(), retry.id().statement(), record.value);
+  };
+  TERRANE_RETURN_IF_ERROR(ForEachRecord(batch, add));
+  if (batch->last()) {
+    segment->range = FromProto(batch->covered());
+    segment->chunk_bytes = batch->chunk_bytes();
+  }
+  return absl::OkStatus();
+}
+
+// All records have arrived, but the files are not yet closed and synced.
+struct OpenSegment {
+  ReadySegment segment;
+  std::unique_ptr<storage::SegmentWriter> writer;
+};
+
+absl::StatusOr<ReadySegment> FinishSegment(OpenSegment open) {
+  if (open.segment.records) return std::move(open.segment);
+  TERRANE_ASSIGN_OR_RETURN(open.segment.built, open.writer->Finish());
+  return std::move(open.segment);
+}
+
+bool IsAllAndTiny(const v1::SegmentBatch& first, const SegmentRequest& wanted) {
+  return first.last() && FromProto(first.covered()) == wanted.range &&
+         std::cmp_less(first.ByteSizeLong(), wanted.tiny_bytes);
+}
+
+absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* source, const SegmentRequest& wanted) {
+  // Space for the files and for compacting them, and some more, so that the copy does not fill the disk (trap T39).
+  TERRANE_RETURN_IF_ERROR(store->CheckSpace(3 * static_cast<uint64_t>(wanted.segment_bytes)));
+  v1::ReadSegmentRequest request;
+  *request.mutable_move() = ToProto(wanted.move);
+  request.set_copy_id(wanted.source_copy.value());
+  *request.mutable_range() = ToProto(wanted.range);
+  request.set_max_bytes(wanted.segment_bytes);
+  request.set_min_position(wanted.pin.value());
+  request.set_packed(true);
+  if (wanted.pace) *request.mutable_pace() = wanted.pace();
+  TERRANE_ASSIGN_OR_RETURN(
+      std::unique_ptr<storage::SegmentWriter> writer,
+      store->NewSegment(wanted.copy, StrCat("m", wanted.move.id.value(), "-a", wanted.move.attempt.value())));
+  ReadySegment segment;
+  bool last = false;
+  TERRANE_RETURN_IF_ERROR(source->ReadSegment(request, [&](v1::SegmentBatch* batch) -> absl::Status {
+    const IdleWork work;
+    last = batch->last();
+    if (wanted.pace && wanted.pace().paused()) return absl::CancelledError("the move is paused");
+    if (segment.position.value() == 0 && IsAllAndTiny(*batch, wanted)) {
+      segment.records.emplace();
+      return AddBatch(batch, nullptr, &segment);
+    }
+    const int64_t before = writer->AddedBytes();
+    TERRANE_RETURN_IF_ERROR(AddBatch(batch, writer.get(), &segment));
+    if (wanted.received) wanted.received(*batch, writer->AddedBytes() - before);
+    return absl::OkStatus();
+  }));
+  if (!last) return Unavailable("the source stopped in the middle of a segment");
+  if (segment.position < wanted.pin) {
+    return Unavailable("the source's segment reflects position ", segment.position.value(), ", the pin is at ",
+                       wanted.pin.value());
+  }
+  // The segment must begin where it was asked to, and end within the missing range.
+  if (segment.range.min != wanted.range.min || segment.range.Empty() || !wanted.range.Contains(segment.range)) {
+    return Internal("the source covered ", segment.range.ToString(), " instead of ", wanted.range.ToString());
+  }
+  return OpenSegment{std::move(segment), std::move(writer)};
+}
+
+}  // namespace
+
+KeyRange MissingRange(const OwnedChunk& chunk) {
+  KeyRange missing = chunk.range;
+  for (const ImportedSegment& segment : chunk.import->segments) {
+    if (segment.range.min > missing.min) {
+      missing.max = segment.range.min;
+      break;
+    }
+    missing.min = segment.range.max.value_or("");
+  }
+  return missing;
+}
+
+absl::StatusOr<ReadySegment> FetchSegment(storage::Store* store, ImportSource* source, const SegmentRequest& request) {
+  TERRANE_ASSIGN_OR_RETURN(OpenSegment open, ReceiveSegment(store, source, request));
+  return FinishSegment(std::move(open));
+}
+
+SegmentPipeline::SegmentPipeline(storage::Store* store, ImportSource* source, Request request)
+    : store_(store), source_(source), request_(std::move(request)), thread_([this] { Run(); }) {}
+
+SegmentPipeline::~SegmentPipeline() {
+  Cancel();
+  thread_.join();
+}
+
+void SegmentPipeline::Cancel() {
+  std::lock_guard lock(mutex_);
+  cancelled_ = true;
+  changed_.notify_all();
+}
+
+absl::StatusOr<std::optional<ReadySegment>> SegmentPipeline::Next() {
+  std::unique_lock lock(mutex_);
+  changed_.wait(lock, [this] { return !ready_.empty() || end_ || cancelled_; });
+  if (cancelled_) return MakeStatus(absl::StatusCode::kCancelled, "the copy was stopped");
+  if (!ready_.empty()) {
+    std::future<absl::StatusOr<ReadySegment>> finished = std::move(ready_.front());
+    ready_.pop_front();
+    changed_.notify_all();
+    lock.unlock();
+    TERRANE_ASSIGN_OR_RETURN(ReadySegment segment, finished.get());
+    return std::optional<ReadySegment>(std::move(segment));
+  }
+  if (!end_->ok()) return *end_;
+  return std::optional<ReadySegment>();
+}
+
+void SegmentPipeline::Run() {
+  YieldToRequests();
+  KeyRange rest = request_.range;
+  absl::Status status;
+  while (true) {
+    SegmentRequest request = request_;
+    request.range = rest;
+    absl::StatusOr<OpenSegment> open = ReceiveSegment(store_, source_, request);
+    if (!open.ok()) {
+      status = open.status();
+      break;
+    }
+    rest.min = open->segment.range.max.value_or("");
+    const bool last = open->segment.range.max == request_.range.max;
+    const std::launch launch = open->segment.records ? std::launch::deferred : std::launch::async;
+    auto finished = std::async(launch, FinishSegment, *std::move(open));
+    std::unique_lock lock(mutex_);
+    ready_.push_back(std::move(finished));
+    changed_.notify_all();
+    if (last) break;
+    changed_.wait(lock, [this] { return ready_.size() < kReady || cancelled_; });
+    if (cancelled_) break;
+  }
+  std::lock_guard lock(mutex_);
+  end_ = status;
+  changed_.notify_all();
+}
+
+}  // namespace terrane::shard

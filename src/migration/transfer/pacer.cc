@@ -1,0 +1,95 @@
+#include "migration/transfer/pacer.h"
+
+#include <algorithm>
+#include <thread>
+
+#include "migration/transfer/background.h"
+
+namespace terrane::shard {
+namespace {
+
+using std::chrono::milliseconds;
+
+// The pause is the beginning of each second of the wall clock. So source and target pause together.
+constexpr milliseconds kCycle(1000);
+constexpr milliseconds kPause(120);
+// Less work than this in a cycle has no effect that could be measured, so a small move does not pause.
+constexpr int64_t kLeastBytesForAPause = 1 << 20;
+// A thread that was delayed may make up for this much time.
+constexpr milliseconds kCredit(40);
+// After a longer silence, the other shard would give up the call. The schedule keeps the rest of the debt.
+constexpr milliseconds kLongestSleep(10'000);
+
+}  // namespace
+
+MonotonicTime ByteSchedule::Take(int64_t bytes, double mb_per_s, MonotonicTime now) {
+  if (mb_per_s <= 0) return free_ = now;
+  const std::chrono::nanoseconds takes(static_cast<int64_t>(static_cast<double>(bytes) * 1000 / mb_per_s));
+  return free_ = std::max<MonotonicTime>(free_, now - kCredit) + takes;
+}
+
+bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped) {
+  constexpr std::chrono::nanoseconds kLook = milliseconds(20);
+  until = std::min<MonotonicTime>(until, Clock::System()->Now() + kLongestSleep);
+  for (MonotonicTime now = Clock::System()->Now(); now < until; now = Clock::System()->Now()) {
+    if (stopped()) return false;
+    std::this_thread::sleep_for(std::min<std::chrono::nanoseconds>(until - now, kLook));
+  }
+  return true;
+}
+
+void Pacer::Measure(MonotonicTime now, bool pausing, double least) {
+  // The moves have rested, so there is nothing to compare. Only the number of requests counts.
+  const bool rested = now - std::exchange(last_work_, now) > kCycle;
+  const bool was_pausing = std::exchange(pausing_, pausing && !rested);
+  if (!was_pausing || rested) {
+    if (!pausing && !rested && now - began_ < kCycle + kPause) return;
+    busy_us_.Merge(latencies_);
+    latencies_.Reset();
+    if (pausing_) return;
+  } else if (pausing) {
+    return;
+  }
+  const double seconds = std::max(std::chrono::duration<double>(now - began_).count(), 1e-3);
+  last_health_ = health_();
+  governor_.Update({.quiet_us = &latencies_,
+                    .busy_us = &busy_us_,
+                    .seconds = seconds,
+                    .mb_per_s = static_cast<double>(bytes_) / 1e6 / seconds,
+                    .replicas_lag = last_health_.replicas_lag,
+                    .compaction_lags = last_health_.compaction_lags && imports_,
+                    .space_is_low = last_health_.space_is_low && imports_},
+                   least);
+  latencies_.Reset();
+  busy_us_.Reset();
+  began_ = now;
+  bytes_ = 0;
+  imports_ = false;
+}
+
+std::string_view Pacer::Pace(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
+  const std::string_view reason = pace.least_mb_per_s() > 0 ? Wait(bytes, side, pace, stopped) : "";
+  PreferIdleCores(!reason.empty());
+  return reason;
+}
+
+std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
+  std::unique_lock lock(mutex_);
+  const MonotonicTime now = Clock::System()->Now();
+  const milliseconds in_cycle = Clock::System()->Wall() % kCycle;
+  bytes_ += bytes;
+  imports_ = imports_ || side == Side::kTarget;
+  Measure(now, in_cycle < kPause && governor_.mb_per_s() > 0 && bytes_ >= kLeastBytesForAPause, pace.least_mb_per_s());
+  // A slow move keeps the source's oplog on its disk for longer.
+  if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return "";
+  const double rate = std::max(governor_.mb_per_s(), pace.least_mb_per_s());
+  const MonotonicTime until =
+      std::max<MonotonicTime>(schedule_.Take(bytes, rate, now), pausing_ ? now + kPause - in_cycle : now);
+  last_work_ = until;
+  const std::string_view reason = governor_.reason();
+  lock.unlock();
+  SleepUntil(until, stopped);
+  return reason;
+}
+
+}  // namespace terrane::shard

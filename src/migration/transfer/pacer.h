@@ -1,0 +1,71 @@
+// Makes the threads that copy and hash for moves wait, so that all of them together keep to the governor's budget. Each
+// replica has one. The source's oplog and the switch never wait here.
+#pragma once
+
+#include <atomic>
+#include <functional>
+#include <mutex>
+#include <string_view>
+
+#include "common/base/clock.h"
+#include "common/base/histogram.h"
+#include "migration/transfer/governor.h"
+#include "terrane/v1/shard.pb.h"
+
+namespace terrane::shard {
+
+// Spreads bytes over time. Pure.
+class ByteSchedule {
+ public:
+  // Returns the time at which work may continue after these bytes. 0 MB/s: no limit.
+  MonotonicTime Take(int64_t bytes, double mb_per_s, MonotonicTime now);
+
+ private:
+  MonotonicTime free_{0};
+};
+
+// Sleeps for at most 10 s. Returns false if `stopped` has returned true before that time.
+bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped);
+
+// Thread-safe.
+class Pacer {
+ public:
+  struct Health {
+    bool replicas_lag = false;
+    bool compaction_lags = false;
+    bool space_is_low = false;
+  };
+  enum class Side { kSource, kTarget };
+  // Hashing costs about half as much as copying.
+  static constexpr int64_t kHashedForOneCopied = 2;
+
+  // `latencies` gets the durations of all requests; this object resets it. `health` is called once a second.
+  Pacer(Histogram* latencies, std::function<Health()> health) : latencies_(*latencies), health_(std::move(health)) {}
+
+  // Call it after each small piece of work, on a thread whose priority may be lowered (background.h). Returns why it is slowed down, for people; empty: it is not.
+  std::string_view Pace(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
+                        const std::function<bool()>& stopped);
+
+ private:
+  std::string_view Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
+                        const std::function<bool()>& stopped);
+  // Requires mutex_.
+  void Measure(MonotonicTime now, bool pausing, double least);
+
+  Histogram& latencies_;
+  const std::function<Health()> health_;
+
+  std::mutex mutex_;
+  Governor governor_;
+  ByteSchedule schedule_;
+  Health last_health_;
+  // Of the present cycle, which ends with a pause:
+  MonotonicTime began_ = Clock::System()->Now();
+  int64_t bytes_ = 0;
+  bool imports_ = false;
+  bool pausing_ = false;
+  MonotonicTime last_work_{0};
+  Histogram busy_us_;
+};
+
+}  // namespace terrane::shard

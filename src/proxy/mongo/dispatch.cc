@@ -1,0 +1,174 @@
+#include "proxy/mongo/dispatch.h"
+
+#include <algorithm>
+
+#include "cluster/access/needs.h"
+#include "document/pipeline_target.h"
+#include "proxy/mongo/command_table.h"
+#include "proxy/mongo/commands.h"
+#include "proxy/mongo/monitoring/counting.h"
+#include "proxy/mongo/rights.h"
+#include "proxy/mongo/server/default_concerns.h"
+#include "proxy/mongo/server/refusals.h"
+#include "proxy/mongo/server/write_lock.h"
+#include "proxy/mongo/variables.h"
+#include "proxy/mongo/write/write_concern.h"
+
+namespace terrane::mongo {
+namespace {
+
+absl::Status AdmitAsStatement(const Command& command, const KnownCommand& known) {
+  const bool is_on_config = command.request.database == "config";
+  if ((known.traits & kStatement) != 0 && !is_on_config) return absl::OkStatus();
+  return Error(Code::kOperationNotSupportedInTransaction, "Cannot run '", command.name, "' ",
+               is_on_config ? "on the database config " : "", "in a multi-document transaction.");
+}
+
+// It must have no effect for a command without a session; see AdmitForCheck.
+absl::Status Admit(Command& command, const KnownCommand* known) {
+  TERRANE_RETURN_IF_ERROR(command.request.problem);
+  TERRANE_RETURN_IF_ERROR(command.ReadCommonOptions());
+  if (known == nullptr) return RefusalOfCommand(command.name);
+  const std::string_view database = command.request.database;
+  if (database.empty() || database.find('.') != database.npos) {
+    return Error(Code::kInvalidNamespace, "Invalid database name: '", database,
+                 "'; it must not be empty or contain a dot");
+  }
+  if ((known->traits & kOfAdmin) != 0 && database != "admin")
+    return Error(Code::kUnauthorized, command.name, " may only be run against the admin database");
+  if (const std::string_view version = command.arguments.Text("apiVersion"); !version.empty() && version != "1") {
+    return Error(Code::kApiVersionError, "apiVersion is '", version, "'; expected '1'");
+  }
+  if (command.arguments.Flag("apiStrict") && (known->traits & kStable) == 0) {
+    return Error(Code::kApiStrictError, "Provided apiStrict:true, but the command ", command.name,
+                 " is not in API Version 1");
+  }
+  if (!command.request.sequences.empty() && (known->traits & kSequences) == 0) {
+    return Error(Code::kBadValue, command.name, " needs '", command.request.sequences.front().name,
+                 "' in the command, not in a section beside it");
+  }
+  if (command.transaction_id && command.work() == Work::kStatementOfTransaction)
+    TERRANE_RETURN_IF_ERROR(AdmitAsStatement(command, *known));
+  if (command.snapshot_time && (known->traits & kSnapshot) == 0) {
+    return Error(Code::kInvalidOptions,
+                 "readConcern level snapshot is for transactions, find, aggregate and distinct, not for ",
+                 command.name);
+  }
+  if (!command.transaction_number) return absl::OkStatus();
+  if ((known->traits & kRetryable) == 0)
+    return Error(Code::kInvalidOptions, "txnNumber is for retryable writes, not for ", command.name);
+  const Session::Arrival arrival{*command.transaction_number, command.peer.id,
+                                 command.shared.proxy.routes->Get()->revision()};
+  TERRANE_ASSIGN_OR_RETURN(command.sent_after, command.shared.sessions.Advance(command.session, arrival));
+  return absl::OkStatus();
+}
+
+Task RunWithVariables(Command& command, const KnownCommand& known) {
+  TERRANE_CO_RETURN_IF_ERROR(co_await ComputeVariables(command, command.arguments.Document("let")));
+  co_return co_await known.run(command);
+}
+
+Task RunAdmitted(Command& command, const KnownCommand* known) {
+  command.only_reads = (known->traits & kReads) != 0 || command.transaction != nullptr;
+  CountBegin(command, known->right);
+  return HasVariables(command) ? RunWithVariables(command, *known) : known->run(command);
+}
+
+// A refused statement ends its transaction like any other that fails.
+Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status admitted) {
+  const std::function<Task()> statement = [&] { return admitted.ok() ? RunAdmitted(command, known) : Ended(admitted); };
+  co_return co_await RunInTransaction(command, statement);
+}
+
+bool CommandChangesData(Command& command, const KnownCommand& known) {
+  if (known.run != Aggregate) {
+    return known.right.writes || access::ChangesData(known.right.actions) || known.run == CommitTransaction ||
+           known.run == CloneCollectionAsCapped || known.run == ShardCollection || known.run == ReshardCollection ||
+           known.run == RefineCollectionShardKey || known.run == UnshardCollection || known.run == MoveCollection;
+  }
+  const ValueView stages = command.arguments.Any("pipeline").value_or(ValueView());
+  return stages.IsContainer() && document::WritingStage(stages.AsDocument()).has_value();
+}
+
+bool DriversRepeat(Command& command, const KnownCommand& known) {
+  if (command.awaits_changes) return command.shared.cursors.IsChangeStream(command.value.AsInt64());
+  // In a replica set, drivers send no recovery token. So another proxy could not find the outcome of a commit.
+  if (command.work() == Work::kEndOfTransaction) return command.shared.topology.set_name().empty();
+  if (command.work() != Work::kOther) return true;
+  if (known.run != Aggregate) return known.run == Find || known.run == Count || known.run == Distinct;
+  return !CommandChangesData(command, known);
+}
+
+// `waited`: how its wait for the lock on writes has ended.
+Task EnterAndRun(Command& command, const KnownCommand* known, const std::optional<access::Need>& need,
+                 const v1::RequestSettings& settings, const absl::Status& waited) {
+  absl::Status admitted;
+  if (need) {
+    // A command with a problem may not be valid BSON. One that waits for changes is neither slow nor a sign of overload.
+    const bool limited =
+        known != nullptr && known->right.limited && command.request.problem.ok() && !command.awaits_changes;
+    command.repeatable = known != nullptr && command.request.problem.ok() && DriversRepeat(command, *known);
+    admitted =
+        command.Enter(known == nullptr ? "unknown" : known->name, *need, limited, limited && known->right.writes);
+    if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));
+  }
+  admitted.Update(Admit(command, known));
+  admitted.Update(waited);
+  if (command.transaction_id && command.work() == Work::kStatementOfTransaction)
+    return RunAsStatement(command, known, std::move(admitted));
+  if (!admitted.ok()) return Ended(std::move(admitted));
+  if (command.snapshot_time)
+    command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time, .only_reads = true}));
+  ApplyDefaultConcerns(settings, CommandChangesData(command, *known), command);
+  if (HasStrictWriteConcern(command))
+    return RunWithWriteConcern(command, [&command, known] { return RunAdmitted(command, known); });
+  return RunAdmitted(command, known);
+}
+
+Task RunAfterUnlock(Command& command, const KnownCommand* known, std::optional<access::Need> need) {
+  const absl::Status waited = co_await AwaitUnlock(command);
+  const v1::RequestSettings settings = command.shared.proxy.routes->Get()->request_settings();
+  co_return co_await EnterAndRun(command, known, need, settings, waited);
+}
+
+Task RunUnlessLocked(Command& command, const KnownCommand* known, const std::optional<access::Need>& need) {
+  const auto routes = command.shared.proxy.routes->Get();
+  const v1::RequestSettings& settings = routes->request_settings();
+  if (!settings.write_locks().empty() && known != nullptr && command.request.problem.ok() &&
+      CommandChangesData(command, *known))
+    return RunAfterUnlock(command, known, need);
+  return EnterAndRun(command, known, need, settings, absl::OkStatus());
+}
+
+Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, std::optional<access::Need> need) {
+  const absl::Status ready = co_await UntilDone(
+      [&](const frames::Done& done) { command.shared.proxy.guard->AwaitReady(command.call(), done); });
+  if (!ready.ok()) co_return ready;
+  co_return co_await RunUnlessLocked(command, known, need);
+}
+
+}  // namespace
+
+Task Dispatch(Command& command) {
+  const KnownCommand* const known = LookUp(command.name);
+  if (known != nullptr) {
+    command.known_as = known->name;
+    command.kind = known->kind;
+  }
+  command.awaits_changes = known != nullptr && known->run == GetMore && command.request.problem.ok() &&
+                           command.value.type() == Type::kInt64 &&
+                           command.shared.cursors.AwaitsChanges(command.value.AsInt64());
+  command.ReadTimeLimit();
+  const std::optional<access::Need> need = NeedOf(command, known == nullptr ? kEveryone : known->right);
+  const bool needs_users = need || (known != nullptr && known->right.needs_users);
+  if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
+  return RunUnlessLocked(command, known, need);
+}
+
+absl::Status AdmitForCheck(Command& command, const KnownCommand* known, bool in_transaction) {
+  TERRANE_RETURN_IF_ERROR(Admit(command, known));
+  const bool is_statement = in_transaction && known->run != CommitTransaction && known->run != AbortTransaction;
+  return is_statement ? AdmitAsStatement(command, *known) : absl::OkStatus();
+}
+
+}  // namespace terrane::mongo

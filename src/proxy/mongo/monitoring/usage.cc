@@ -1,0 +1,116 @@
+#include "proxy/mongo/monitoring/usage.h"
+
+#include <utility>
+
+#include "proxy/mongo/monitoring/latencies.h"
+
+namespace terrane::mongo {
+namespace {
+
+void RecordSample(const Usage::Sample& sample, v1::CollectionUsage* usage) {
+  if (sample.doing == Doing::kReading) RecordLatency(sample.micros, usage->mutable_reads());
+  if (sample.doing == Doing::kWriting) RecordLatency(sample.micros, usage->mutable_writes());
+  if (sample.doing == Doing::kOther) RecordLatency(sample.micros, usage->mutable_commands());
+  if (sample.scans) usage->set_scans(usage->scans() + 1);
+  if (sample.scans && sample.tails) usage->set_tailing_scans(usage->tailing_scans() + 1);
+}
+
+}  // namespace
+
+void Usage::AddCommand(std::string_view name, bool failed, const Sample& sample) {
+  Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
+  const std::lock_guard lock(stripe.mutex);
+  auto& [known_name, calls] = stripe.value.calls[name.data()];
+  known_name = name;
+  ++calls.total;
+  if (failed) ++calls.failed;
+  RecordSample(sample, &stripe.value.latencies);
+  Queue(sample, &stripe.value);
+}
+
+void Usage::AddPart(const Sample& sample) {
+  Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
+  const std::lock_guard lock(stripe.mutex);
+  Queue(sample, &stripe.value);
+}
+
+void Usage::AddTransaction(int64_t micros) {
+  Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
+  const std::lock_guard lock(stripe.mutex);
+  RecordLatency(micros, &stripe.value.transactions);
+}
+
+void Usage::Queue(const Sample& sample, OfCore* core) {
+  constexpr size_t kBatch = 128;
+  if (sample.collection == 0) return;
+  core->waiting.push_back(sample);
+  if (core->waiting.size() % kBatch != 0) return;
+  const std::unique_lock lock(collections_mutex_, std::try_to_lock);
+  if (!lock) return;
+  Merge(core->waiting);
+  core->waiting.clear();
+}
+
+void Usage::Merge(const std::vector<Sample>& samples) {
+  for (const Sample& sample : samples) {
+    OfCollection& collection = collections_[sample.collection];
+    Time& time = collection.by_kind[static_cast<size_t>(sample.kind)];
+    ++time.count;
+    if (sample.doing != Doing::kAwaitingChanges) time.micros += sample.micros;
+    RecordSample(sample, &collection.latencies);
+  }
+}
+
+void Usage::MergeAll() {
+  for (size_t i = 0; i < Stripes::kCount; ++i) {
+    std::unique_lock lock(stripes_[i].mutex);
+    const std::vector<Sample> samples = std::exchange(stripes_[i].value.waiting, {});
+    lock.unlock();
+    Merge(samples);
+  }
+}
+
+Usage::Totals Usage::Sum() const {
+  Totals totals;
+  for (size_t i = 0; i < Stripes::kCount; ++i) {
+    const std::lock_guard lock(stripes_[i].mutex);
+    const OfCore& core = stripes_[i].value;
+    for (const auto& [address, named] : core.calls) {
+      Calls& sum = totals.calls[named.first];
+      sum.total += named.second.total;
+      sum.failed += named.second.failed;
+    }
+    AddUsage(core.latencies, &totals.latencies);
+    AddLatencies(core.transactions, &totals.transactions);
+  }
+  return totals;
+}
+
+std::vector<Usage::Times> Usage::TimesOfCollections() {
+  const std::lock_guard lock(collections_mutex_);
+  MergeAll();
+  std::vector<Times> all;
+  all.reserve(collections_.size());
+  for (const auto& [id, collection] : collections_) {
+    Time total;
+    for (const Time& time : collection.by_kind) total = {total.count + time.count, total.micros + time.micros};
+    const v1::Latencies& writes = collection.latencies.writes();
+    all.push_back({id, total, {writes.count(), writes.micros()}, collection.by_kind});
+  }
+  return all;
+}
+
+v1::CollectionUsage Usage::Of(uint32_t collection) {
+  const std::lock_guard lock(collections_mutex_);
+  MergeAll();
+  const auto found = collections_.find(collection);
+  return found == collections_.end() ? v1::CollectionUsage() : found->second.latencies;
+}
+
+void Usage::ForgetDropped(const std::function<bool(uint32_t)>& exists) {
+  const std::lock_guard lock(collections_mutex_);
+  MergeAll();
+  absl::erase_if(collections_, [&](const auto& entry) { return !exists(entry.first); });
+}
+
+}  // namespace terrane::mongo

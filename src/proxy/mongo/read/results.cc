@@ -1,0 +1,113 @@
+#include "proxy/mongo/read/results.h"
+
+#include <utility>
+
+namespace terrane::mongo {
+namespace {
+
+constexpr size_t kElementBytes = 10;  // type and name of an element of the batch's array
+
+}  // namespace
+
+Results::Results(Budget* memory, CallCounter* running) : running_(running), budget_(*memory), memory_(memory) {
+  running_->Begin();
+}
+
+absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
+  const auto full = [batch] { return static_cast<int64_t>(batch->documents.size()) >= batch->most_documents; };
+  std::vector<std::function<void(bool)>> taken;
+  std::unique_lock lock(mutex_);
+  if (!error_.ok()) return error_;
+  while (!pages_.empty() && !full()) {
+    Page& page = pages_.front();
+    const std::string_view document = (*page.documents)[page.next];
+    if (!batch->documents.empty() && batch->bytes + document.size() > batch->most_bytes) {
+      bytes_ahead_ = static_cast<int64_t>(batch->most_bytes);
+      break;
+    }
+    batch->bytes += document.size() + kElementBytes;
+    batch->documents.push_back(document);
+    if (batch->pages.empty() || batch->pages.back() != page.documents) batch->pages.push_back(page.documents);
+    if (++page.next < page.documents->size()) continue;
+    bytes_ -= static_cast<int64_t>(page.documents->bytes());
+    if (page.taken) taken.push_back(std::move(page.taken));
+    pages_.pop_front();
+  }
+  memory_.Force(bytes_);
+  for (Page& page : pages_) {
+    if (page.taken && WantsMore()) taken.push_back(std::exchange(page.taken, nullptr));
+  }
+  // A full batch waits too, so that the client learns of the end without another request.
+  const bool can_leave = !pages_.empty() || (batch->is_streamed && full());
+  const Filled filled = can_leave ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
+  lock.unlock();
+  for (const auto& then : taken) then(true);
+  return filled;
+}
+
+void Results::WhenMore(frames::Done done) {
+  std::unique_lock lock(mutex_);
+  if (pages_.empty() && running_ != nullptr && error_.ok()) {
+    waiter_ = std::move(done);
+    return;
+  }
+  lock.unlock();
+  done(absl::OkStatus());
+}
+
+void Results::Abandon(absl::Status why) {
+  std::unique_lock lock(mutex_);
+  error_.Update(std::move(why));
+  call_.MarkCancelled();
+  const std::deque<Page> pages = std::exchange(pages_, {});
+  const frames::Done waiter = std::exchange(waiter_, nullptr);
+  bytes_ = 0;
+  memory_.Force(0);
+  lock.unlock();
+  for (const Page& page : pages) {
+    if (page.taken) page.taken(false);
+  }
+  if (waiter) waiter(absl::OkStatus());
+}
+
+std::optional<std::string> Results::TokenAtLimit() {
+  std::lock_guard lock(mutex_);
+  return received_ == find.limit() ? std::optional(token_) : std::nullopt;
+}
+
+bool Results::Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) {
+  if (!error_.ok() || page->documents.empty()) return false;
+  bytes_ += static_cast<int64_t>(page->documents.bytes());
+  memory_.Force(bytes_);
+  received_ += std::ssize(page->documents);
+  token_ = std::move(page->resume_token);
+  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page->documents)), taken});
+  return true;
+}
+
+void Results::WriteThen(proxy::FoundPage page, std::function<void(bool)> then) {
+  std::unique_lock lock(mutex_);
+  const bool goes_on = WantsMore();
+  if (!Keep(&page, goes_on ? nullptr : then)) {
+    const bool wanted = error_.ok();
+    lock.unlock();
+    return then(wanted);
+  }
+  const frames::Done waiter = std::exchange(waiter_, nullptr);
+  lock.unlock();
+  if (waiter) waiter(absl::OkStatus());
+  if (goes_on) then(true);
+}
+
+void Results::WriteAndFinish(proxy::FoundPage page, absl::Status status) {
+  std::unique_lock lock(mutex_);
+  if (running_ == nullptr) return;
+  error_.Update(std::move(status));
+  Keep(&page, nullptr);
+  std::exchange(running_, nullptr)->End();
+  const frames::Done waiter = std::exchange(waiter_, nullptr);
+  lock.unlock();
+  if (waiter) waiter(absl::OkStatus());
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,106 @@
+#include "proxy/mongo/server/topology.h"
+
+namespace terrane::mongo {
+
+void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address,
+                    const std::string& region) {
+  pose_ = Pose::kReplicaSet;
+  set_name_ = name;
+  region_ = region;
+  state_.set.add_hosts(address);
+  state_.set.set_me(address);
+  advertised_ = address;
+  heartbeats_ = std::thread([this, admin] {
+    for (std::unique_lock lock(mutex_); !state_.stops; lock.lock()) {
+      const std::string current = advertised_;
+      lock.unlock();
+      SendHeartbeats(admin, current);
+    }
+  });
+}
+
+void Topology::Advertise(std::string address) {
+  const std::lock_guard lock(mutex_);
+  advertised_ = std::move(address);
+  leaves_.notify_all();
+}
+
+void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& address) {
+  v1::ReplicaSetHeartbeatRequest request;
+  request.set_name(set_name_);
+  request.set_address(address);
+  request.set_region(region_);
+  while (true) {
+    {
+      std::lock_guard lock(mutex_);
+      request.set_declines(Clock::System()->Now() < declines_until_);
+    }
+    v1::ReplicaSetView view;
+    const absl::Status status =
+        admin->Run(frames::Call(Clock::System()->Now() + kBetweenHeartbeats), "", request, &view);
+    if (request.leaves()) return;
+    if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString()) {
+      std::unique_lock lock(mutex_);
+      state_.set = *request.mutable_known() = view;
+      Changed(std::move(lock));
+    }
+    std::unique_lock lock(mutex_);
+    if (status.ok()) state_.heard = Clock::System()->Wall();
+    request.set_leaves(
+        leaves_.wait_for(lock, kBetweenHeartbeats, [&] { return state_.stops || advertised_ != address; }));
+  }
+}
+
+void Topology::DeclineUntil(MonotonicTime time) {
+  std::lock_guard lock(mutex_);
+  declines_until_ = time;
+}
+
+void Topology::SetCutOff(bool is_cut_off) {
+  std::unique_lock lock(mutex_);
+  state_.is_cut_off = is_cut_off;
+  Changed(std::move(lock));
+}
+
+void Topology::Stop() {
+  std::unique_lock lock(mutex_);
+  state_.stops = true;
+  Changed(std::move(lock));
+  leaves_.notify_all();
+  if (heartbeats_.joinable()) heartbeats_.join();
+}
+
+void Topology::Changed(std::unique_lock<std::mutex> lock) {
+  ++state_.counter;
+  changed_.notify_all();
+  const std::map<int32_t, frames::Done> waiting = std::exchange(waiting_, {});
+  lock.unlock();
+  for (const auto& [connection, done] : waiting) done(absl::OkStatus());
+}
+
+Topology::State Topology::Get() {
+  std::lock_guard lock(mutex_);
+  return state_;
+}
+
+void Topology::Await(int32_t connection, int64_t counter, frames::Done done) {
+  if (std::lock_guard lock(mutex_); counter == state_.counter && !state_.stops) {
+    waiting_[connection] = std::move(done);
+    return;
+  }
+  done(absl::OkStatus());
+}
+
+bool Topology::BlockUntil(std::chrono::milliseconds limit, const std::function<bool(const State&)>& condition) {
+  std::unique_lock lock(mutex_);
+  return changed_.wait_for(lock, limit, [&] { return condition(state_); });
+}
+
+void Topology::Wake(int32_t connection) {
+  std::unique_lock lock(mutex_);
+  const auto waiting = waiting_.extract(connection);
+  lock.unlock();
+  if (waiting) waiting.mapped()(absl::OkStatus());
+}
+
+}  // namespace terrane::mongo

@@ -1,0 +1,71 @@
+// What `hello` says of this proxy and the others, and the drivers that wait for a change of it.
+#pragma once
+
+#include <condition_variable>
+#include <map>
+#include <mutex>
+#include <string>
+#include <thread>
+
+#include "net/frames/call.h"
+#include "proxy/server/admin_calls.h"
+#include "terrane/v1/metadata.pb.h"
+
+namespace terrane::mongo {
+
+enum class Pose { kMongos, kReplicaSet, kStandalone };
+
+// Thread-safe.
+class Topology {
+ public:
+  static constexpr std::chrono::milliseconds kBetweenHeartbeats{500};
+
+  struct State {
+    int64_t counter = 0;     // grows with each change
+    v1::ReplicaSetView set;  // empty in the other poses
+    bool stops = false;
+    WallTime heard{0};        // when the metadata service has last confirmed `set`
+    bool is_cut_off = false;  // from the cluster
+  };
+
+  // From now on, the proxy poses as a member of this replica set. Call it before the first request, and Stop later.
+  void Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address, const std::string& region);
+  // The member leaves the set, and soon returns with this address.
+  void Advertise(std::string address);
+  // Drivers should ask again, although the state is the same.
+  void NoteChange() { Changed(std::unique_lock(mutex_)); }
+  // Call it before the first request.
+  void PoseAsStandalone() { pose_ = Pose::kStandalone; }
+  // Until then, this proxy is the primary only if no other one can be.
+  void DeclineUntil(MonotonicTime time);
+  void SetCutOff(bool is_cut_off);
+  // Blocks.
+  void Stop();
+
+  Pose pose() const { return pose_; }
+  const std::string& set_name() const { return set_name_; }
+  State Get();
+  // Calls `done` when the counter is another one, or at Wake. A connection waits for one thing at a time.
+  void Await(int32_t connection, int64_t counter, frames::Done done);
+  void Wake(int32_t connection);
+  // Returns whether the condition holds within this time. It is asked at each change, under a lock.
+  bool BlockUntil(std::chrono::milliseconds limit, const std::function<bool(const State&)>& condition);
+
+ private:
+  void SendHeartbeats(proxy::AdminCalls* admin, const std::string& address);
+  void Changed(std::unique_lock<std::mutex> lock);
+
+  Pose pose_ = Pose::kMongos;
+  std::string set_name_;
+  std::string region_;
+  std::mutex mutex_;
+  std::condition_variable leaves_;
+  std::condition_variable changed_;
+  State state_;
+  MonotonicTime declines_until_{};
+  std::string advertised_;
+  std::map<int32_t, frames::Done> waiting_;
+  std::thread heartbeats_;
+};
+
+}  // namespace terrane::mongo

@@ -1,0 +1,79 @@
+// commitTransaction, abortTransaction, and what surrounds the statements of a transaction.
+#include "net/rpc/status.h"
+#include "proxy/mongo/catalog/uncommitted.h"
+#include "proxy/mongo/commands.h"
+
+namespace terrane::mongo {
+namespace {
+
+absl::Status ReadEndOfTransaction(Command& command) {
+  if (!command.transaction_id || command.starts_transaction)
+    return Error(Code::kInvalidOptions, command.name, " must be run within a transaction");
+  command.arguments.Ignore({"recoveryToken"});
+  return command.arguments.Finish();
+}
+
+// For the errors of a transaction that is no longer open.
+absl::Status WithCommittedCode(absl::Status status) {
+  return absl::IsFailedPrecondition(status) ? WithCode(status, Code::kTransactionCommitted) : std::move(status);
+}
+
+}  // namespace
+
+Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
+  proxy::Transactions& transactions = *command.shared.proxy.transactions;
+  const v1::Locking locking = command.FollowsMongoDb() ? v1::LOCKS_FULLY : v1::LOCKS_BRIEFLY;
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking, command.Author())
+                                                : transactions.Find(*command.transaction_id);
+  if (!found.ok())
+    co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)
+                                         : found.status();
+  proxy::Transaction& transaction = **found;
+  absl::Status status =
+      co_await UntilDone([&](frames::Done done) { transaction.BeginStatement(std::nullopt, std::move(done)); });
+  if (!status.ok()) co_return WithCommittedCode(status);
+  command.Join(*found);
+  status = co_await statement();
+  if (status.ok() && transaction.time() == 0)
+    status = co_await UntilDone([&](frames::Done done) { transaction.SettleTime(std::move(done)); });
+  // The client has not got the recovery token, so it could not ask another proxy for the outcome of a commit.
+  if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
+  status = transaction.EndStatement(status);
+  transactions.Trim();
+  // A driver keeps the token of the answer that it reads last. If statements run side by side, that may be an earlier one.
+  if (const std::string token = transaction.RecoveryToken(); !token.empty())
+    command.reply.Append("recoveryToken", Object("outcomeAt", Value::Binary(token, 0)));
+  co_return status;
+}
+
+Task CommitTransaction(Command& command) {
+  const std::optional<ValueView> given = FindDirect(command.arguments.Document("recoveryToken"), "outcomeAt");
+  const std::string_view token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
+  TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  // A replica set gets no recovery token from drivers. Another proxy may have committed, so they must not run it again.
+  if (token.empty() && !command.shared.topology.set_name().empty() &&
+      !command.shared.proxy.transactions->Find(*command.transaction_id).ok()) {
+    co_return rpc::WithReason(
+        FailedPrecondition(
+            "this proxy does not know the transaction, and cannot tell whether another one has committed it"),
+        v1::ErrorDetail::OUTCOME_FORGOTTEN);
+  }
+  TERRANE_CO_RETURN_IF_ERROR(co_await ListCreatedCollections(command));
+  const absl::Status status = co_await UntilDone([&](frames::Done done) {
+    command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
+  });
+  command.shared.cursors.KillOfTransaction(command.session);
+  co_return status;
+}
+
+Task AbortTransaction(Command& command) {
+  TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
+  const absl::Status listed = co_await ListCreatedCollections(command);
+  listed.IgnoreError();  // then they are listed later
+  const absl::Status status = co_await UntilDone(
+      [&](frames::Done done) { command.shared.proxy.transactions->Abort(*command.transaction_id, std::move(done)); });
+  command.shared.cursors.KillOfTransaction(command.session);
+  co_return WithCommittedCode(status);
+}
+
+}  // namespace terrane::mongo

@@ -1,2 +1,0 @@
-terrane_library(query DEPS document)
-terrane_hot(query)

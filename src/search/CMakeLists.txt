@@ -1,2 +1,0 @@
-terrane_library(search DEPS document storage)
-terrane_hot(search)

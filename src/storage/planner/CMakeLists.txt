@@ -1,0 +1,2 @@
+terrane_library(planner DEPS document storage)
+terrane_hot(planner)

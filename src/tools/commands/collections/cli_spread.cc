@@ -1,0 +1,103 @@
+// terrane collection spread, and terrane balancer set
+#include <thread>
+
+#include "absl/strings/str_join.h"
+#include "common/base/polling.h"
+#include "common/runtime/process.h"
+#include "terrane/v1/placement.pb.h"
+#include "tools/cli_command.h"
+#include "tools/json.h"
+#include "tools/query_text.h"
+
+namespace terrane::tools {
+namespace {
+
+struct SpreadOptions {
+  std::string name;
+  bool dry_run = false;
+};
+struct BalancerSetOptions {
+  std::string name;
+  std::string enabled;  // this field and the next two: "on", "off", or empty
+  std::string spread;
+  std::string merge;
+  int chunk_mb = -1;
+};
+
+absl::StatusOr<int> SpreadCollection(Cli& cli, const SpreadOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  v1::SpreadCollectionRequest request;
+  request.set_collection(options.name);
+  request.set_dry_run(options.dry_run);
+  v1::SpreadCollectionResponse response;
+  TERRANE_RETURN_IF_ERROR(Explain(*client, client->Administer(request, &response, cli.Call()), options.name));
+  if (!cli.json) {
+    cli.Line(StrCat(options.name, response.collection().spread() ? " is" : " would be", " spread by ranges of _id"));
+    for (const std::string& cost : response.costs()) cli.Line("  " + ForTerminal(cost));
+    if (response.waits_for_indexes()) cli.Line("its unique indexes are becoming global");
+    cli.out.flush();
+  }
+  request.set_dry_run(true);
+  const auto began = std::chrono::steady_clock::now();
+  while (!options.dry_run && response.waits_for_indexes()) {
+    std::this_thread::sleep_for(PauseBetweenLooks(std::chrono::steady_clock::now() - began));
+    TERRANE_RETURN_IF_ERROR(client->Administer(request, &response, cli.Call()));
+  }
+  if (cli.json) cli.Line(ToJson(response));
+  if (!cli.json && !options.dry_run) cli.Line("its chunks can be split and moved now");
+  return kExitOk;
+}
+
+absl::StatusOr<int> SetBalancing(Cli& cli, const BalancerSetOptions& options) {
+  v1::ConfigureBalancingRequest request;
+  request.set_collection(options.name);
+  v1::BalancingOptions& wanted = *request.mutable_options();
+  if (!options.enabled.empty()) wanted.set_off(options.enabled == "off");
+  if (!options.spread.empty()) wanted.set_never_spread(options.spread == "off");
+  if (!options.merge.empty()) wanted.set_never_merge(options.merge == "off");
+  if (options.chunk_mb >= 0) wanted.set_chunk_bytes(int64_t{options.chunk_mb} * 1'000'000);
+  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  v1::ConfigureBalancingResponse response;
+  TERRANE_RETURN_IF_ERROR(Explain(*client, client->Administer(request, &response, cli.Call()), options.name));
+  if (wanted.never_spread() && response.collection().spread())
+    cli.Warn(StrCat("it is spread already. To take that back: terrane collection unshard ", ShellWord(options.name)));
+  const std::vector<std::string> words = BalancingWords(response.collection().balancing());
+  cli.Line(cli.json ? ToJson(response)
+                    : StrCat(options.name, ": ",
+                             words.empty() ? "balanced as the settings say" : absl::StrJoin(words, "; ")));
+  return kExitOk;
+}
+
+}  // namespace
+
+std::vector<std::string> BalancingWords(const v1::BalancingOptions& options) {
+  std::vector<std::string> words;
+  if (options.off()) words.emplace_back("balancer off");
+  if (options.never_spread()) words.emplace_back("spreading off");
+  if (options.never_merge()) words.emplace_back("merging off");
+  if (options.chunk_bytes() > 0) words.push_back("chunks up to " + FormatBytes(options.chunk_bytes()));
+  return words;
+}
+
+void AddSpreadCommand(Command& collection, Cli& cli) {
+  const auto options = std::make_shared<SpreadOptions>();
+  Command& command =
+      AddCommand(collection, cli, "spread", "Let an unsharded collection use all shards", options, SpreadCollection);
+  command.Example("terrane collection spread app.users --dry-run");
+  command.Add("collection", &options->name, kCollectionHelp).Required();
+  command.Add("--dry-run", &options->dry_run, "Only show what it would cost today's requests");
+}
+
+void AddBalancerSetCommand(Command& group, Cli& cli) {
+  const auto options = std::make_shared<BalancerSetOptions>();
+  Command& command = AddCommand(group, cli, "set", "Set what it may do with one collection", options, SetBalancing);
+  command.Example("terrane balancer set app.users --spread off");
+  command.Add("collection", &options->name, kCollectionHelp).Required();
+  command.Add("--enabled", &options->enabled, "on or off; off: its chunks move only by hand or for a drain")
+      .OneOf({"on", "off"});
+  command.Add("--spread", &options->spread, "on or off: whether it may spread it").OneOf({"on", "off"});
+  command.Add("--merge", &options->merge, "on or off: whether it may merge small chunks").OneOf({"on", "off"});
+  command.Add("--chunk-mb", &options->chunk_mb, 0, "Larger chunks are split; 0: as the setting balancer.chunk_mb");
+}
+
+}  // namespace terrane::tools

@@ -1,0 +1,1 @@
+terrane_test(pipeline_test DEPS geo pipeline)

@@ -1,0 +1,98 @@
+#include "migration/transfer/governor.h"
+
+#include <gmock/gmock.h>
+
+#include "migration/transfer/pacer.h"
+#include "migration/transfer/tail_pace.h"
+
+namespace terrane::shard {
+namespace {
+
+constexpr double kLeast = 20;
+constexpr double kFullSpeed = 200;
+
+// A shard whose requests take `usual_us`, and `us_per_mb` longer for each MB/s that moves use above `free_mb_per_s`.
+struct ModelledShard {
+  int requests = 5000;
+  double usual_us = 1000;
+  double free_mb_per_s = 0;
+  double us_per_mb = 0;
+  bool space_is_low = false;
+
+  void Run(Governor* governor, int seconds) const {
+    for (int second = 0; second < seconds; ++second) {
+      const double rate = governor->mb_per_s() == 0 ? kFullSpeed : std::min(kFullSpeed, governor->mb_per_s());
+      Histogram quiet;
+      Histogram busy;
+      for (int i = 0; i < requests; ++i) {
+        const bool paused = i % 8 == 0;
+        (paused ? quiet : busy)
+            .Record(static_cast<uint64_t>(usual_us + (paused ? 0 : std::max(0.0, rate - free_mb_per_s) * us_per_mb)));
+      }
+      governor->Update({.quiet_us = &quiet, .busy_us = &busy, .mb_per_s = rate, .space_is_low = space_is_low}, kLeast);
+    }
+  }
+};
+
+TEST(GovernorTest, HasNoLimitWithoutRequests) {
+  Governor governor;
+  ModelledShard{.us_per_mb = 100}.Run(&governor, 5);
+  EXPECT_GT(governor.mb_per_s(), 0);
+  ModelledShard{.requests = 3}.Run(&governor, 1);
+  EXPECT_EQ(governor.mb_per_s(), 0);
+}
+
+TEST(GovernorTest, StaysNearTheRateThatRequestsDoNotFeel) {
+  Governor governor;
+  const ModelledShard shard{.free_mb_per_s = 80, .us_per_mb = 50};
+  shard.Run(&governor, 20);
+  for (int second = 0; second < 50; ++second) {
+    shard.Run(&governor, 1);
+    EXPECT_GT(governor.mb_per_s(), 25);
+    EXPECT_LT(governor.mb_per_s(), 110);
+  }
+}
+
+TEST(GovernorTest, DoesNotBlameMovesForABusyHour) {
+  Governor governor;
+  ModelledShard{}.Run(&governor, 30);
+  ModelledShard{.usual_us = 20'000}.Run(&governor, 30);
+  EXPECT_GE(governor.mb_per_s(), kFullSpeed);
+}
+
+TEST(GovernorTest, NeverGoesBelowTheLeastRate) {
+  Governor governor;
+  ModelledShard{.us_per_mb = 1000}.Run(&governor, 30);
+  EXPECT_EQ(governor.mb_per_s(), kLeast);
+  EXPECT_THAT(std::string(governor.reason()), ::testing::HasSubstr("requests take longer"));
+  ModelledShard{.requests = 0, .space_is_low = true}.Run(&governor, 30);
+  EXPECT_EQ(governor.mb_per_s(), kLeast);
+  EXPECT_THAT(std::string(governor.reason()), ::testing::HasSubstr("disk"));
+}
+
+TEST(TailPaceTest, CatchesUpWithSmallBatchesAtAnyRate) {
+  constexpr int64_t kEntryBytes = 500;
+  for (const int64_t arriving : {0, 10, 100, 3000}) {
+    TailPace pace;
+    int64_t lag = 100'000;
+    for (int batches = 0; lag > 0; ++batches) {
+      ASSERT_LT(batches, 3000) << arriving;
+      const int64_t read = std::min(lag + arriving, pace.bytes() / kEntryBytes);
+      lag += arriving - read;
+      pace.Update({.read = read, .arrived = arriving, .lag = lag});
+      EXPECT_LE(pace.bytes(), std::max<int64_t>(4 * TailPace::kLeastBytes, 4 * arriving * kEntryBytes));
+    }
+  }
+}
+
+TEST(ByteScheduleTest, SpreadsBytesAndSavesNoTimeWhileIdle) {
+  using std::chrono::milliseconds;
+  ByteSchedule schedule;
+  const MonotonicTime first = schedule.Take(1'000'000, 10, milliseconds(60'000));
+  EXPECT_GT(first, milliseconds(60'050));
+  EXPECT_EQ(schedule.Take(1'000'000, 10, milliseconds(60'000)), first + milliseconds(100));
+  EXPECT_EQ(schedule.Take(1'000'000, 0, milliseconds(60'000)), milliseconds(60'000));
+}
+
+}  // namespace
+}  // namespace terrane::shard

@@ -1,1 +1,0 @@
-terrane_test(query_test DEPS geo query)

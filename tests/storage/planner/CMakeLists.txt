@@ -1,0 +1,1 @@
+terrane_test(planner_test OPTIMIZED DEPS geo text planner support_storage)
