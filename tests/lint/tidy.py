@@ -108,7 +108,7 @@ def check(build: Path, options: list[str], unit: Unit) -> bool:
     else:
         passed, output = tidy_joined(options, unit)
         # The compiler may object only because the files were joined: two of them define the same name, for example.
-        if errors := re.findall(r"(?m)^.*error: .*\[clang-diagnostic-.*$", output):
+        if errors := re.findall(r"(?m)^.*error: .*\[clang-diagnostic-(?!thread-safety).*$", output):
             print(f"lint: splitting a unit of {len(unit.files)} files: {errors[0].replace('error: ', '')}", flush=True)
             blamed = [file for file in unit.files if any(error.startswith(f"{file}:") for error in errors)]
             others = [file for file in unit.files if file not in blamed]
