@@ -6,7 +6,7 @@
 #include "net/rpc/status.h"
 #include "probe.h"
 #include "sections.h"
-#include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
 
 namespace terrane::bench {
 namespace {

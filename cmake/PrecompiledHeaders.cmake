@@ -3,7 +3,7 @@
 
 set(TERRANE_BASIC_HEADERS
     <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future> <map> <memory>
-    <mutex> <optional> <set> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
+    <mutex> <optional> <set> <shared_mutex> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
     <absl/container/flat_hash_map.h> <absl/status/statusor.h> <absl/strings/str_format.h> <absl/strings/str_join.h>
     <absl/strings/str_split.h>)
 # The stubs of services are left out: each target would instantiate the templates of all of them.
@@ -47,5 +47,7 @@ function(terrane_precompiled target)
   terrane_uses_rpc(${target} uses_rpc)
   if(uses_rpc)
     target_precompile_headers(${target} REUSE_FROM rpc_headers)
+  elseif(NOT target MATCHES "^(common|stubs)$")
+    target_precompile_headers(${target} REUSE_FROM basic_headers)
   endif()
 endfunction()

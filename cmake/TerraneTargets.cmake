@@ -15,17 +15,6 @@ foreach(header ${TERRANE_ROCKSDB_HEADERS})
        CONTENT "#error \"only src/storage may include rocksdb/ (docs/internals/architecture.md)\"\n")
 endforeach()
 
-# terrane_whole(target)
-# Makes all files of a target one compilation unit, if TERRANE_WHOLE_LIBRARIES says so and none of them was edited since.
-# Names in unnamed namespaces have to differ within such a target.
-function(terrane_whole name)
-  if(TERRANE_WHOLE_LIBRARIES AND NOT name IN_LIST TERRANE_EDITED_LIBRARIES)
-    set_target_properties(${name} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-    # A type that is private to one file looks as if every file had it.
-    target_compile_options(${name} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
-  endif()
-endfunction()
-
 # terrane_own_entries(result)
 # The files and subfolders of the current folder, without the subfolders that are libraries of their own.
 function(terrane_own_entries result)
@@ -52,11 +41,11 @@ function(terrane_publish_headers name)
   target_include_directories(${name} PUBLIC ${TERRANE_INCLUDE_ROOT}/${name})
 endfunction()
 
-# terrane_library(name DEPS targets... [ROCKSDB])
+# terrane_library(name DEPS targets... [SOURCES generated...] [HOT folders...] [ROCKSDB])
 # Compiles the current folder, less mains/ and other libraries, into the library <name>. It is linked alone once, so that a
-# symbol of a library that it does not depend on fails the build.
+# symbol of a library that it does not depend on fails the build. Units.cmake explains HOT.
 function(terrane_library name)
-  cmake_parse_arguments(ARG "ROCKSDB" "" "DEPS" ${ARGN})
+  cmake_parse_arguments(ARG "ROCKSDB" "" "DEPS;SOURCES;HOT" ${ARGN})
   terrane_own_entries(sources)
   foreach(entry ${sources})
     if(IS_DIRECTORY ${entry} AND NOT entry MATCHES "/mains$")
@@ -65,9 +54,9 @@ function(terrane_library name)
     endif()
   endforeach()
   list(FILTER sources INCLUDE REGEX "\\.cc$")
-  add_library(${name} STATIC ${sources})
+  add_library(${name} STATIC ${sources} ${ARG_SOURCES})
   set_target_properties(${name} PROPERTIES OUTPUT_NAME terrane_${name})
-  terrane_whole(${name})
+  terrane_units(${name} HOT ${ARG_HOT})
   terrane_publish_headers(${name})
   if(NOT ARG_ROCKSDB)
     target_include_directories(${name} BEFORE PRIVATE ${TERRANE_FORBIDDEN_ROOT})
@@ -81,19 +70,6 @@ function(terrane_library name)
   set_target_properties(link_alone_${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/link_alone)
 endfunction()
 
-# terrane_hot(library)
-# For the libraries whose code runs for each document of a search. These options save about a tenth of its time: a whole
-# library exceeds what gcc inlines in one unit, and a vector load waits for the two stores that have just written its halves.
-function(terrane_hot name)
-  if(TERRANE_OPTIMIZE_LESS)
-    target_compile_options(${name} PRIVATE $<$<CONFIG:Release>:-O2>)
-  endif()
-  if(TERRANE_WHOLE_LIBRARIES AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-    target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize --param=inline-unit-growth=120
-                                           --param=max-inline-insns-auto=30)
-  endif()
-endfunction()
-
 # terrane_program(name SOURCES files... DEPS targets...)
 # An executable in <build>/bin. The programs find each other there.
 function(terrane_program name)
@@ -101,7 +77,7 @@ function(terrane_program name)
   add_executable(${name} ${ARG_SOURCES})
   target_include_directories(${name} BEFORE PRIVATE ${TERRANE_FORBIDDEN_ROOT})
   target_link_libraries(${name} PRIVATE ${ARG_DEPS} version)
-  terrane_whole(${name})
+  terrane_units(${name})
   terrane_precompiled(${name})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 endfunction()

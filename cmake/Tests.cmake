@@ -10,11 +10,11 @@ file(REMOVE_RECURSE ${TERRANE_TEST_PROGRAMS})
 set(TERRANE_TEST_OPTIONS -O0 $<$<CONFIG:Release>:-g0>)
 terrane_headers(basic_test_headers HEADERS ${TERRANE_BASIC_HEADERS} <gmock/gmock.h> DEPS GTest::gmock
                 OPTIONS ${TERRANE_TEST_OPTIONS})
-terrane_headers(rpc_test_headers HEADERS ${TERRANE_RPC_HEADERS} <gmock/gmock.h> DEPS proto_services GTest::gmock
+terrane_headers(rpc_test_headers HEADERS ${TERRANE_RPC_HEADERS} <gmock/gmock.h> DEPS proto gRPC::grpc++ GTest::gmock
                 OPTIONS ${TERRANE_TEST_OPTIONS})
 
 function(terrane_test_code target optimized)
-  terrane_whole(${target})
+  terrane_units(${target})
   target_include_directories(${target} PUBLIC ${CMAKE_SOURCE_DIR}/tests)
   if(optimized)
     terrane_precompiled(${target})

@@ -1,7 +1,7 @@
 # The demonstration (`./dev demo`): a program of its own, and one that spoils a document below the API.
 add_executable(terrane-demo demo.cc demo_main.cc growth.cc journal.cc loader.cc moves.cc orders.cc packages.cc
                             recount.cc report.cc screen.cc traffic.cc)
-terrane_whole(terrane-demo)
+terrane_units(terrane-demo)
 target_link_libraries(terrane-demo PRIVATE tools client document version)
 terrane_precompiled(terrane-demo)
 target_compile_definitions(terrane-demo PRIVATE TERRANE_SOURCE_DIR="${CMAKE_SOURCE_DIR}")

@@ -24,7 +24,7 @@ install(SCRIPT install_services.cmake COMPONENT terrane)
 
 # Component `development`: Terrane::client and the protos.
 add_library(installed_client STATIC)
-foreach(library common document frames rpc client proto proto_services)
+foreach(library common document frames stubs rpc client proto grpc_stubs)
   target_sources(installed_client PRIVATE $<TARGET_OBJECTS:${library}>)
 endforeach()
 set_target_properties(installed_client PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME terrane EXPORT_NAME client)

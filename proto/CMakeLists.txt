@@ -1,26 +1,25 @@
-include(Protos)
-file(GLOB protos CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/terrane/v1/*.proto)
-set(generated_dir ${CMAKE_BINARY_DIR}/generated)
-terrane_protos(${generated_dir} ${protos})
-
-# Messages: what pure cores and stored records use; no gRPC in it.
-add_library(proto STATIC ${message_sources})
-target_include_directories(proto SYSTEM PUBLIC ${generated_dir})
+# Messages: what pure cores and stored records use; no gRPC in it. src/net/stubs has the services.
+terrane_generate(sources messages ${TERRANE_GENERATED} ${TERRANE_PROTOS})
+add_library(proto STATIC ${sources})
+target_include_directories(proto SYSTEM PUBLIC ${TERRANE_GENERATED})
 target_link_libraries(proto PUBLIC protobuf::libprotobuf)
+target_precompile_headers(proto PRIVATE <google/protobuf/generated_message_reflection.h> <google/protobuf/map_field_inl.h>
+                          <google/protobuf/message.h> <google/protobuf/reflection_ops.h> <google/protobuf/wire_format.h>)
+# The messages of each request.
+foreach(stem common documents shard shard_log transactions)
+  set_source_files_properties(${TERRANE_GENERATED}/terrane/v1/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
+endforeach()
 
-# Services: stubs and skeletons, for the edges.
-add_library(proto_services STATIC ${service_sources})
-target_link_libraries(proto_services PUBLIC proto gRPC::grpc++)
-terrane_whole(proto_services)
+# gRPC's own stubs of the API. Only the installed client has them, for applications.
+terrane_generate(sources grpc_stubs ${TERRANE_GENERATED} ${TERRANE_CLIENT_PROTOS})
+add_library(grpc_stubs OBJECT ${sources})
+target_link_libraries(grpc_stubs PUBLIC proto gRPC::grpc++)
+terrane_units(grpc_stubs)
 
-foreach(target proto proto_services)
-  set_target_properties(${target} PROPERTIES OUTPUT_NAME terrane_${target})
-  target_compile_options(${target} PRIVATE -w -g0 $<$<CONFIG:Release>:-O1>)
+set_target_properties(proto PROPERTIES OUTPUT_NAME terrane_proto)
+foreach(target proto grpc_stubs)
+  target_compile_options(${target} PRIVATE -w -g0)
   if(TERRANE_SANITIZE MATCHES undefined)  # protoc's code would take half of the build
     target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
   endif()
-endforeach()
-# The messages of each request.
-foreach(stem common documents shard shard_log transactions)
-  set_source_files_properties(${generated_dir}/terrane/v1/${stem}.pb.cc PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
 endforeach()

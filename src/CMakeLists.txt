@@ -1,10 +1,11 @@
-terrane_headers(rpc_headers HEADERS ${TERRANE_RPC_HEADERS} DEPS proto_services)
+terrane_headers(rpc_headers HEADERS ${TERRANE_RPC_HEADERS} DEPS proto gRPC::grpc++)
+terrane_headers(basic_headers HEADERS ${TERRANE_BASIC_HEADERS})
 
 # A folder may depend only on those in earlier lines (docs/internals/architecture.md).
 foreach(folder
         common
         document document/text document/geo document/pipeline
-        net/frames net/rpc net/web
+        net/frames net/stubs net/rpc net/web
         storage storage/planner storage/archive
         raft raft/replication
         cluster/routing cluster/workload cluster/health cluster/access

@@ -101,8 +101,7 @@ class Caller {
   // is for writes: it is set when a proxy may have received the request. After that the request is repeated only while
   // its RetryId protects it.
   template <typename Service, typename Request, typename Response>
-  absl::StatusOr<Response> Call(grpc::Status (Service::StubInterface::*method)(grpc::ClientContext*, const Request&,
-                                                                               Response*),
+  absl::StatusOr<Response> Call(grpc::Status (Service::Stub::*method)(grpc::ClientContext*, const Request&, Response*),
                                 const Request& request, const CallOptions& options,
                                 Repeat repeat = Repeat::kWhenUnavailable, bool* received = nullptr);
 
@@ -198,8 +197,8 @@ std::optional<absl::Status> Caller::CallInFrame(size_t proxy, const Request& req
 }
 
 template <typename Service, typename Request, typename Response>
-absl::StatusOr<Response> Caller::Call(grpc::Status (Service::StubInterface::*method)(grpc::ClientContext*,
-                                                                                     const Request&, Response*),
+absl::StatusOr<Response> Caller::Call(grpc::Status (Service::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                            Response*),
                                       const Request& request, const CallOptions& options, Repeat repeat,
                                       bool* received) {
   Response response;
@@ -207,7 +206,7 @@ absl::StatusOr<Response> Caller::Call(grpc::Status (Service::StubInterface::*met
     return CallInFrame(proxy, request, &response, end, options, cancelled);
   };
   const auto by_grpc = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
-    const std::unique_ptr<typename Service::StubInterface> stub = Service::NewStub(channel);
+    const std::unique_ptr<typename Service::Stub> stub = Service::NewStub(channel);
     return (stub.get()->*method)(context, request, &response);
   };
   TERRANE_RETURN_IF_ERROR(Send(std::cref(in_frame), std::cref(by_grpc), options, repeat, received));

@@ -10,8 +10,8 @@
 #include "client/transaction_calls.h"
 #include "common/base/endpoint.h"
 #include "net/rpc/any_method.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::client {
 namespace {
@@ -40,8 +40,8 @@ class GrpcClient : public Client {
     request.set_allow_missing_key(options.allow_missing_key);
     request.set_bypass_validator(options.bypass_validator);
     bool received = false;
-    TERRANE_ASSIGN_OR_RETURN(v1::InsertResponse response, Write(&DocumentsStub::StubInterface::Insert, request, options,
-                                                                Repeat::kWhenSilent, &received));
+    TERRANE_ASSIGN_OR_RETURN(v1::InsertResponse response,
+                             Write(&DocumentsStub::Stub::Insert, request, options, Repeat::kWhenSilent, &received));
     InsertResult result;
     result.sent_again = options.without_retry_records && (received || response.sent_again());
     result.inserted = response.inserted();
@@ -64,7 +64,7 @@ class GrpcClient : public Client {
     while (true) {
       TERRANE_ASSIGN_OR_RETURN(
           v1::FindOneResponse response,
-          (caller_.Call<DocumentsStub>(&DocumentsStub::StubInterface::FindOne, request, options, Repeat::kWhenSilent)));
+          (caller_.Call<DocumentsStub>(&DocumentsStub::Stub::FindOne, request, options, Repeat::kWhenSilent)));
       if (response.found()) return std::move(*response.mutable_document());
       if (response.resume_token().empty()) return std::nullopt;
       // The proxy is still searching. The rest of the search gets the rest of the time.
@@ -83,7 +83,7 @@ class GrpcClient : public Client {
     request.set_upsert(options.upsert);
     *request.mutable_retry() = RetryOf(options.call);
     request.set_durable(options.call.durable);
-    return ToResult(Write(&DocumentsStub::StubInterface::Update, request, options.call, RepeatOf(options.multi)));
+    return ToResult(Write(&DocumentsStub::Stub::Update, request, options.call, RepeatOf(options.multi)));
   }
 
   absl::StatusOr<UpdateResult> Replace(std::string_view collection, std::string_view filter,
@@ -95,7 +95,7 @@ class GrpcClient : public Client {
     request.set_upsert(upsert);
     *request.mutable_retry() = RetryOf(options);
     request.set_durable(options.durable);
-    return ToResult(Write(&DocumentsStub::StubInterface::Replace, request, options, Repeat::kWhenSilent));
+    return ToResult(Write(&DocumentsStub::Stub::Replace, request, options, Repeat::kWhenSilent));
   }
 
   absl::StatusOr<int64_t> Delete(std::string_view collection, std::string_view filter, bool multi,
@@ -107,7 +107,7 @@ class GrpcClient : public Client {
     *request.mutable_retry() = RetryOf(options);
     request.set_durable(options.durable);
     TERRANE_ASSIGN_OR_RETURN(v1::DeleteResponse response,
-                             Write(&DocumentsStub::StubInterface::Delete, request, options, RepeatOf(multi)));
+                             Write(&DocumentsStub::Stub::Delete, request, options, RepeatOf(multi)));
     return response.deleted();
   }
 
@@ -119,7 +119,7 @@ class GrpcClient : public Client {
     request.set_update(std::string(update));
     request.set_upsert(options.upsert);
     *request.mutable_retry() = options.retry ? *options.retry : session_.Take();
-    absl::StatusOr<v1::UpdateManyResponse> done = Steps(&DocumentsStub::StubInterface::UpdateMany, request, options);
+    absl::StatusOr<v1::UpdateManyResponse> done = Steps(&DocumentsStub::Stub::UpdateMany, request, options);
     if (IsTooOldForSteps(done.status())) {
       return Update(collection, filter, update,
                     {.multi = true, .upsert = options.upsert, .call = AtOnce(request, options)});
@@ -134,7 +134,7 @@ class GrpcClient : public Client {
     request.set_collection(std::string(collection));
     request.set_filter(std::string(filter));
     *request.mutable_retry() = options.retry ? *options.retry : session_.Take();
-    absl::StatusOr<v1::DeleteManyResponse> done = Steps(&DocumentsStub::StubInterface::DeleteMany, request, options);
+    absl::StatusOr<v1::DeleteManyResponse> done = Steps(&DocumentsStub::Stub::DeleteMany, request, options);
     if (IsTooOldForSteps(done.status())) {
       return Delete(collection, filter, true, AtOnce(request, options));
     }
@@ -162,24 +162,24 @@ class GrpcClient : public Client {
     request.set_collection(std::string(collection));
     request.set_filter(std::string(filter));
     TERRANE_ASSIGN_OR_RETURN(v1::CountResponse response,
-                             (caller_.Call<DocumentsStub>(&DocumentsStub::StubInterface::Count, request, options)));
+                             (caller_.Call<DocumentsStub>(&DocumentsStub::Stub::Count, request, options)));
     return response.count();
   }
 
   absl::StatusOr<v1::CreateCollectionResponse> CreateCollection(v1::CreateCollectionRequest request,
                                                                 CallOptions options) override {
     if (request.request_id().empty()) request.set_request_id(RandomId());
-    return caller_.Call<CollectionsStub>(&CollectionsStub::StubInterface::Create, request, options);
+    return caller_.Call<CollectionsStub>(&CollectionsStub::Stub::Create, request, options);
   }
   absl::Status DropCollection(std::string_view name, CallOptions options) override {
     v1::DropCollectionRequest request;
     request.set_name(std::string(name));
     request.set_request_id(RandomId());
     request.set_writer(options.writer);
-    return caller_.Call<CollectionsStub>(&CollectionsStub::StubInterface::Drop, request, options).status();
+    return caller_.Call<CollectionsStub>(&CollectionsStub::Stub::Drop, request, options).status();
   }
   absl::StatusOr<v1::ListCollectionsResponse> ListCollections(CallOptions options) override {
-    return caller_.Call<CollectionsStub>(&CollectionsStub::StubInterface::List, v1::ListCollectionsRequest(), options);
+    return caller_.Call<CollectionsStub>(&CollectionsStub::Stub::List, v1::ListCollectionsRequest(), options);
   }
   std::unique_ptr<Cursor> Aggregate(std::string_view collection, std::string_view pipeline,
                                     FindOptions options) override {
@@ -197,7 +197,7 @@ class GrpcClient : public Client {
     request.set_sort(find.sort);
     request.set_hint(find.hint);
     *request.mutable_read() = find.read;
-    return caller_.Call<DocumentsStub>(&DocumentsStub::StubInterface::Explain, request, options);
+    return caller_.Call<DocumentsStub>(&DocumentsStub::Stub::Explain, request, options);
   }
   absl::StatusOr<std::vector<std::string>> Distinct(std::string_view collection, std::string_view field,
                                                     std::string_view filter, CallOptions options) override {
@@ -206,97 +206,97 @@ class GrpcClient : public Client {
     request.set_field(std::string(field));
     request.set_filter(std::string(filter));
     TERRANE_ASSIGN_OR_RETURN(v1::DistinctResponse response,
-                             (caller_.Call<DocumentsStub>(&DocumentsStub::StubInterface::Distinct, request, options)));
+                             (caller_.Call<DocumentsStub>(&DocumentsStub::Stub::Distinct, request, options)));
     return std::vector<std::string>(response.values().begin(), response.values().end());
   }
   absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(v1::CreateUnshardedRequest request,
                                                                CallOptions options) override {
-    return CallOnce(&CollectionsStub::StubInterface::CreateUnsharded, std::move(request), options);
+    return CallOnce(&CollectionsStub::Stub::CreateUnsharded, std::move(request), options);
   }
   absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(v1::RenameCollectionRequest request,
                                                                 CallOptions options) override {
-    return CallOnce(&CollectionsStub::StubInterface::Rename, std::move(request), options);
+    return CallOnce(&CollectionsStub::Stub::Rename, std::move(request), options);
   }
   absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(v1::ShardCollectionRequest request,
                                                                CallOptions options) override {
-    return CallOnce(&CollectionsStub::StubInterface::Shard, std::move(request), options);
+    return CallOnce(&CollectionsStub::Stub::Shard, std::move(request), options);
   }
   absl::StatusOr<v1::CreateIndexResponse> CreateIndex(v1::CreateIndexRequest request, CallOptions options) override {
     if (request.index().prepare_unique()) TERRANE_RETURN_IF_ERROR(CheckKnowsNewOptions(*this, options));
-    return CallOnce(&CollectionsStub::StubInterface::CreateIndex, std::move(request), options);
+    return CallOnce(&CollectionsStub::Stub::CreateIndex, std::move(request), options);
   }
   absl::Status DropIndex(v1::DropIndexRequest request, CallOptions options) override {
-    return CallOnce(&CollectionsStub::StubInterface::DropIndex, std::move(request), options).status();
+    return CallOnce(&CollectionsStub::Stub::DropIndex, std::move(request), options).status();
   }
   absl::StatusOr<v1::ListIndexesResponse> ListIndexes(std::string_view collection, CallOptions options) override {
     v1::ListIndexesRequest request;
     request.set_collection(std::string(collection));
-    return caller_.Call<CollectionsStub>(&CollectionsStub::StubInterface::ListIndexes, request, options);
+    return caller_.Call<CollectionsStub>(&CollectionsStub::Stub::ListIndexes, request, options);
   }
   int64_t Retries() const override { return caller_.retries(); }
   absl::StatusOr<v1::StatusResponse> Status(CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::Status, v1::StatusRequest(), options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::Status, v1::StatusRequest(), options);
   }
   absl::StatusOr<v1::ListChunksResponse> ListChunks(std::string_view collection, CallOptions options) override {
     v1::ListChunksRequest request;
     request.set_collection(std::string(collection));
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ListChunks, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ListChunks, request, options);
   }
   absl::StatusOr<v1::SplitChunkResponse> SplitChunk(v1::SplitChunkRequest request, CallOptions options) override {
     // There is no idempotency id. If a split at this key is running, a second one joins it. If it is done, the second
     // one gets an error that says so.
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::SplitChunk, request, options, Repeat::kNever);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::SplitChunk, request, options, Repeat::kNever);
   }
   absl::StatusOr<v1::MoveChunkResponse> MoveChunk(v1::MoveChunkRequest request, CallOptions options) override {
     if (request.request_id().empty()) request.set_request_id(RandomId());
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::MoveChunk, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::MoveChunk, request, options);
   }
   absl::StatusOr<v1::ListMigrationsResponse> ListMigrations(bool active_only, CallOptions options) override {
     v1::ListMigrationsRequest request;
     request.set_active_only(active_only);
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ListMigrations, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ListMigrations, request, options);
   }
   absl::StatusOr<v1::ShowMigrationResponse> ShowMigration(uint64_t id, CallOptions options) override {
     v1::ShowMigrationRequest request;
     request.set_id(id);
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ShowMigration, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ShowMigration, request, options);
   }
   absl::StatusOr<v1::AbortMigrationResponse> AbortMigration(uint64_t id, CallOptions options) override {
     v1::AbortMigrationRequest request;
     request.set_id(id);
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::AbortMigration, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::AbortMigration, request, options);
   }
   absl::StatusOr<v1::ListShardsResponse> ListShards(CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ListShards, v1::ListShardsRequest(), options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ListShards, v1::ListShardsRequest(), options);
   }
   absl::StatusOr<v1::ChangeReplicaResponse> ChangeReplica(const v1::ChangeReplicaRequest& request,
                                                           CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ChangeReplica, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ChangeReplica, request, options);
   }
   absl::StatusOr<v1::StepDownResponse> StepDown(const v1::StepDownRequest& request, CallOptions options) override {
     // A repeated call would take the leadership away from the new leader.
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::StepDown, request, options, Repeat::kNever);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::StepDown, request, options, Repeat::kNever);
   }
   absl::StatusOr<v1::ListSettingsResponse> ListSettings(CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ListSettings, v1::ListSettingsRequest(), options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ListSettings, v1::ListSettingsRequest(), options);
   }
   absl::Status SetSetting(const std::string& name, const std::string& value, CallOptions options) override {
     v1::SetSettingRequest request;
     request.set_name(name);
     request.set_value(value);
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::SetSetting, request, options).status();
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::SetSetting, request, options).status();
   }
   absl::StatusOr<v1::ChangeMetadataNodeResponse> ChangeMetadataNode(const v1::ChangeMetadataNodeRequest& request,
                                                                     CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::ChangeMetadataNode, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::ChangeMetadataNode, request, options);
   }
   absl::StatusOr<v1::FinishUpgradeResponse> FinishUpgrade(const v1::FinishUpgradeRequest& request,
                                                           CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::FinishUpgrade, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::FinishUpgrade, request, options);
   }
   absl::StatusOr<v1::UpgradeLibrariesResponse> UpgradeLibraries(const v1::UpgradeLibrariesRequest& request,
                                                                 CallOptions options) override {
-    return caller_.Call<ClusterStub>(&ClusterStub::StubInterface::UpgradeLibraries, request, options);
+    return caller_.Call<ClusterStub>(&ClusterStub::Stub::UpgradeLibraries, request, options);
   }
 
   absl::StatusOr<int64_t> Check(v1::CheckRequest request, const std::function<void(const v1::CheckEvent&)>& event,
@@ -326,7 +326,7 @@ class GrpcClient : public Client {
     v1::FindAndModifyRequest request = FindAndModifyRequestOf(collection, filter, change, options);
     *request.mutable_retry() = RetryOf(options.call);
     TERRANE_ASSIGN_OR_RETURN(v1::FindAndModifyResponse response,
-                             AskNewest(&DocumentsStub::StubInterface::FindAndModify, request, options.call));
+                             AskNewest(&DocumentsStub::Stub::FindAndModify, request, options.call));
     return FindAndModifyResultOf(std::move(response));
   }
 
@@ -337,7 +337,7 @@ class GrpcClient : public Client {
     const v1::RetryId retry = options.retry ? *options.retry : session_.Take(static_cast<int64_t>(operations.size()));
     const CallOptions call{.deadline = options.idle_deadline, .cancelled = options.cancelled};
     return RunBulk(collection, operations, options, retry, [&](const v1::BulkWriteRequest& request) {
-      return AskNewest(&DocumentsStub::StubInterface::BulkWrite, request, call);
+      return AskNewest(&DocumentsStub::Stub::BulkWrite, request, call);
     });
   }
 
@@ -367,8 +367,8 @@ class GrpcClient : public Client {
  private:
   // A change of collections, which takes effect once however often it is sent.
   template <typename Request, typename Response>
-  absl::StatusOr<Response> CallOnce(grpc::Status (CollectionsStub::StubInterface::*method)(grpc::ClientContext*,
-                                                                                           const Request&, Response*),
+  absl::StatusOr<Response> CallOnce(grpc::Status (CollectionsStub::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                                  Response*),
                                     Request request, const CallOptions& options) {
     if (request.request_id().empty()) request.set_request_id(RandomId());
     return caller_.Call<CollectionsStub>(method, request, options);
@@ -379,8 +379,8 @@ class GrpcClient : public Client {
   // A call that writes documents. If an error does not tell whether the write has happened, its detail has a reason.
   // `*received` is set if an earlier attempt of the call may have reached a proxy.
   template <typename Request, typename Response>
-  absl::StatusOr<Response> Write(grpc::Status (DocumentsStub::StubInterface::*method)(grpc::ClientContext*,
-                                                                                      const Request&, Response*),
+  absl::StatusOr<Response> Write(grpc::Status (DocumentsStub::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                             Response*),
                                  const Request& request, const CallOptions& options, Repeat repeat, bool* received) {
     absl::StatusOr<Response> response = caller_.Call<DocumentsStub>(method, request, options, repeat, received);
     const absl::Status& status = response.status();
@@ -389,8 +389,8 @@ class GrpcClient : public Client {
     return rpc::WithReason(status, v1::ErrorDetail::OUTCOME_UNKNOWN);
   }
   template <typename Request, typename Response>
-  absl::StatusOr<Response> Write(grpc::Status (DocumentsStub::StubInterface::*method)(grpc::ClientContext*,
-                                                                                      const Request&, Response*),
+  absl::StatusOr<Response> Write(grpc::Status (DocumentsStub::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                             Response*),
                                  const Request& request, const CallOptions& options, Repeat repeat) {
     bool received = false;
     return Write(method, request, options, repeat, &received);
@@ -398,8 +398,8 @@ class GrpcClient : public Client {
 
   // Sends a request that older proxies do not know. Those do nothing, so another one is asked.
   template <typename Request, typename Response>
-  absl::StatusOr<Response> AskNewest(grpc::Status (DocumentsStub::StubInterface::*method)(grpc::ClientContext*,
-                                                                                          const Request&, Response*),
+  absl::StatusOr<Response> AskNewest(grpc::Status (DocumentsStub::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                                 Response*),
                                      const Request& request, const CallOptions& options) {
     absl::StatusOr<Response> answer = Write(method, request, options, Repeat::kWhenSilent);
     for (size_t asked = 1; asked < caller_.proxies() && absl::IsUnimplemented(answer.status()); ++asked) {
@@ -411,8 +411,8 @@ class GrpcClient : public Client {
 
   // Sends a request in steps. UNIMPLEMENTED is returned only if no step was done.
   template <typename Request, typename Response>
-  absl::StatusOr<Response> Steps(grpc::Status (DocumentsStub::StubInterface::*method)(grpc::ClientContext*,
-                                                                                      const Request&, Response*),
+  absl::StatusOr<Response> Steps(grpc::Status (DocumentsStub::Stub::*method)(grpc::ClientContext*, const Request&,
+                                                                             Response*),
                                  const Request& request, const ManyOptions& options) {
     return RunSteps<Request, Response>(
         request, options, [&](const Request& step, const CallOptions& call) -> absl::StatusOr<Response> {

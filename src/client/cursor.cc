@@ -8,7 +8,7 @@
 #include "document/builder.h"
 #include "document/pipeline_target.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::client {
 namespace {

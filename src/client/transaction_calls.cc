@@ -4,11 +4,11 @@
 
 #include "client/session.h"
 #include "net/rpc/transaction_errors.h"
-#include "terrane/v1/transactions.grpc.pb.h"
+#include "terrane/v1/transactions.stubs.h"
 
 namespace terrane::client {
 
-using TransactionsStub = v1::Transactions::StubInterface;
+using TransactionsStub = v1::Transactions::Stub;
 
 // If the client turns to another proxy, that one does not know the transaction and answers kAborted.
 class TransactionCalls::AtProxy final : public Transaction {

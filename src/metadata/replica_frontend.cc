@@ -3,7 +3,7 @@
 #include "common/base/status.h"
 #include "net/rpc/leader_client.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::metadata {
 namespace {
@@ -36,7 +36,7 @@ absl::Status ReplicaFrontend::CallLeader(const std::string& shard, MonotonicTime
       deadline,
       [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
         const auto stub = v1::ShardAdmin::NewStub(channel);
-        return (static_cast<v1::ShardAdmin::StubInterface*>(stub.get())->*method)(context, request, response);
+        return (stub.get()->*method)(context, request, response);
       },
       repeatable ? kAttempt : kAllTheTime, repeatable);
   {
@@ -65,8 +65,7 @@ absl::StatusOr<v1::ChangeReplicaResponse> ReplicaFrontend::ChangeReplica(const v
   change.set_replica_id(request.replica_id());
   change.set_endpoint(request.endpoint());
   v1::ChangeShardReplicaResponse changed;
-  TERRANE_RETURN_IF_ERROR(CallLeader(request.shard(), deadline, &v1::ShardAdmin::StubInterface::ChangeReplica, change,
-                                     &changed,
+  TERRANE_RETURN_IF_ERROR(CallLeader(request.shard(), deadline, &v1::ShardAdmin::Stub::ChangeReplica, change, &changed,
                                      /*repeatable=*/true));
   // The metadata state will follow with the leader's next heartbeat, so answer with what the leader said.
   *response.mutable_shard()->mutable_replicas() = changed.replicas();
@@ -81,8 +80,8 @@ absl::StatusOr<v1::StepDownResponse> ReplicaFrontend::StepDown(const v1::StepDow
   step.set_to(request.to());
   v1::ShardStepDownResponse stepped;
   // Do not repeat this after an unknown outcome: it could take the lead from the replica that has just got it.
-  TERRANE_RETURN_IF_ERROR(CallLeader(request.shard(), deadline, &v1::ShardAdmin::StubInterface::StepDown, step,
-                                     &stepped, /*repeatable=*/false));
+  TERRANE_RETURN_IF_ERROR(
+      CallLeader(request.shard(), deadline, &v1::ShardAdmin::Stub::StepDown, step, &stepped, /*repeatable=*/false));
   v1::StepDownResponse response;
   response.set_leader(stepped.leader());
   response.set_leader_endpoint(stepped.leader_endpoint());

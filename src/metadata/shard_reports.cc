@@ -12,7 +12,7 @@
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::metadata {
 

@@ -10,13 +10,13 @@
 #include "common/runtime/executor.h"
 #include "net/rpc/leader_tracker.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::migration {
 namespace {
 
 using std::chrono::milliseconds;
-using MoveStub = v1::ShardMove::StubInterface::async_interface;
+using MoveStub = v1::ShardMove::Stub::Async;
 template <typename Request, typename Response>
 using MoveMethod = void (MoveStub::*)(grpc::ClientContext*, const Request*, Response*,
                                       std::function<void(grpc::Status)>);

@@ -1,1 +1,2 @@
-terrane_library(proxy DEPS document pipeline routing health access proto_services)
+terrane_library(proxy DEPS document pipeline routing health access
+                HOT . global pipeline read route transaction write)

@@ -2,7 +2,7 @@
 add_library(server_main STATIC advertise.cc background.cc certificate_watch.cc first_admin.cc http_port.cc open_files.cc
             process_metrics.cc protobuf_log.cc request_memory.cc server_main.cc service_manager.cc start_again.cc
             rotation_signal.cc test_disk.cc)
-terrane_whole(server_main)
+terrane_units(server_main)
 terrane_publish_headers(server_main)
 target_link_libraries(server_main PUBLIC access common geo replication rpc text version web)
 terrane_precompiled(server_main)
@@ -12,7 +12,7 @@ endif()
 
 add_library(proxy_program STATIC mongo_port.cc proxy_program.cc)
 target_link_libraries(proxy_program PUBLIC server_main console mongo)
-terrane_whole(proxy_program)
+terrane_units(proxy_program)
 terrane_precompiled(proxy_program)
 
 terrane_program(terrane-meta SOURCES meta_main.cc DEPS server_main metadata)

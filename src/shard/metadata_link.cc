@@ -5,7 +5,7 @@
 
 #include "net/rpc/address_map.h"
 #include "net/rpc/leader_client.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -30,11 +30,11 @@ ip link set lo up
 inside() { env -i HOME=/root PATH=/usr/bin "$(command -v chroot)" "$root" "$@" </dev/null; }
 prints() { local said; said=$(cat); echo "$said"; grep -qE "$1" <<<"$said"; }
 
-inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release -DTERRANE_WHOLE_LIBRARIES=ON \
+inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \
   -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64 \
   -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
   -DPKG_CONFIG_EXECUTABLE=/usr/bin/aarch64-linux-gnu-pkg-config
-inside ninja -C /build -j "$(nproc)" -k 0 installed document_test storage_test geo_test
+inside ninja -C /build -j "$(cmake/compiler_jobs.sh)" -k 0 installed document_test storage_test geo_test
 for folder in document storage geo; do
   inside qemu-aarch64 "/build/tests/bin/${folder}_test" --gtest_brief=1
 done

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Checks that each file also compiles alone: compile_each_file.py BUILD_DIRECTORY [FILE...]
 
-A first build compiles a library as one unit, where a file can use what an earlier one has included. After an edit,
-./dev compiles that library file by file. The directory must be built already, for its precompiled headers.
+The build compiles a folder as one unit, where a file can use what an earlier one has included. That breaks when the
+earlier file changes or moves. The directory must be built already, for its precompiled headers.
 """
 import json
 import os

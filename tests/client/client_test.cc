@@ -20,8 +20,8 @@
 #include "support/certificates.h"
 #include "support/temp_directory.h"
 #include "support/time_limits.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::client {
 namespace {

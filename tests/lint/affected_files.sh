@@ -8,11 +8,11 @@ mkdir -p "$work"/first/{tests/lint,src/{a/inner,b,c},proto,generated,cmake}
 cd "$work/first"
 cp "$root"/tests/lint/{*.py,*.cc} tests/lint
 cp "$root/.clang-tidy" .
-touch proto/base.proto generated/api.grpc.pb.h src/a/low.h src/a/inner/part.cc src/b/alone.cc
+touch proto/base.proto generated/api.stubs.h src/a/low.h src/a/inner/part.cc src/b/alone.cc
 echo 'import "base.proto";' >proto/api.proto
 echo '#include "a/low.h"' >src/a/high.h
 echo '#include "high.h"' >src/a/user.cc
-echo '#include "api.grpc.pb.h"' >src/c/service.cc
+echo '#include "api.stubs.h"' >src/c/service.cc
 a=src/a/inner/part.cc b=src/b/alone.cc c=src/c/service.cc flags='' headers=none
 
 # Prints the first file of each unit that was checked.

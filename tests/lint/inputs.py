@@ -16,7 +16,7 @@ RELEVANT_FLAG = re.compile(r"-(D|U|W|std=|f(?!file-prefix-map|diagnostics))")
 @cache
 def included_by(root: Path, file: Path) -> set[Path]:
     """A proto stands for the headers that are generated from it."""
-    names = [re.sub(r"(\.grpc)?\.pb\.h$", ".proto", name) for name in INCLUDE.findall(file.read_text(errors="replace"))]
+    names = [re.sub(r"\.(stubs|(grpc\.)?pb)\.h$", ".proto", name) for name in INCLUDE.findall(file.read_text(errors="replace"))]
     folders = [file.parent, file.parent.parent, *(root / folder for folder in INCLUDE_ROOTS)]
     return {(folder / name).resolve() for name in names for folder in folders if (folder / name).is_file()}
 

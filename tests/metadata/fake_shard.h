@@ -15,7 +15,7 @@
 #include "common/base/status.h"
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::metadata {
 

@@ -14,8 +14,8 @@
 #include "net/rpc/leader_client.h"
 #include "support/await.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::metadata {
 namespace {

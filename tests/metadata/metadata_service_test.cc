@@ -10,7 +10,7 @@
 #include "net/rpc/status.h"
 #include "shard/fake_log.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::metadata {
 namespace {

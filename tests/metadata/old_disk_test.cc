@@ -4,7 +4,7 @@
 
 #include "server_fixture.h"
 #include "support/await.h"
-#include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -12,8 +12,8 @@
 #include "metadata/server/server.h"
 #include "net/rpc/channel.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::metadata {
 

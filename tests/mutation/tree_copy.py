@@ -57,7 +57,7 @@ class TreeCopy:
 
     def configure(self):
         # File by file, because each mistake changes one.
-        return self.run(f"cmake --preset {PRESET} -DTERRANE_WHOLE_LIBRARIES=OFF", 600)
+        return self.run(f"cmake --preset {PRESET} -DTERRANE_UNITS=OFF", 600)
 
     def build(self, targets, seconds=3600):
         return self.run(f"ninja -C build/{PRESET} {' '.join(targets)}", seconds)

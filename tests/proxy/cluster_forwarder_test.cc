@@ -11,7 +11,7 @@
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
 #include "proxy/server/diagnostics_service.h"
-#include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -25,9 +25,9 @@
 #include "net/rpc/server.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/metadata.grpc.pb.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/metadata.stubs.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::proxy::testing {
 

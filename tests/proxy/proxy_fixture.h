@@ -13,7 +13,7 @@
 #include "net/rpc/unary.h"
 #include "proxy/server/server.h"
 #include "support/await.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::proxy {
 

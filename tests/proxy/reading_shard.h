@@ -14,7 +14,7 @@
 #include "net/frames/methods.h"
 #include "net/rpc/server.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::proxy::testing {
 

@@ -22,7 +22,7 @@
 #include "support/format_fixture.h"
 #include "support/settings.h"
 #include "terrane/v1/access.pb.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 #include "tools/local_cluster/cluster_file.h"
 #include "tools/local_cluster/free_ports.h"
 #include "tools/local_cluster/local_cluster.h"

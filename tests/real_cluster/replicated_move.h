@@ -14,7 +14,7 @@
 #include "support/counter_workload.h"
 #include "support/mini_cluster.h"
 #include "support/settings.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::testing {
 

@@ -9,7 +9,7 @@
 #include "net/rpc/channel.h"
 #include "net/rpc/transaction_errors.h"
 #include "replica_set.h"
-#include "terrane/v1/transactions.grpc.pb.h"
+#include "terrane/v1/transactions.stubs.h"
 
 namespace terrane::testing {
 namespace {

@@ -8,7 +8,7 @@
 #include "net/rpc/channel.h"
 #include "resharding/reshard_fixture.h"
 #include "terrane/v1/access.pb.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::testing {
 namespace {

@@ -22,8 +22,8 @@
 #include "shard/server/server.h"
 #include "support/await.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/metadata.grpc.pb.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace {

@@ -10,7 +10,7 @@
 #include "shard/fake_log.h"
 #include "shard/server/admin_service.h"
 #include "shard/shard_fixture.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace {

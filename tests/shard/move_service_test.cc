@@ -7,7 +7,7 @@
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
 #include "shard_fixture.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace {

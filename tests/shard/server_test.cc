@@ -16,8 +16,8 @@
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/metadata.grpc.pb.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace {

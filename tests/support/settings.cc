@@ -6,7 +6,7 @@
 
 #include "net/rpc/channel.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
 
 namespace terrane::test {
 

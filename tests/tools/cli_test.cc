@@ -20,7 +20,7 @@
 #include "common/base/strings.h"
 #include "net/rpc/server.h"
 #include "support/no_room_for_files.h"
-#include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
 #include "tools/interrupt.h"
 #include "tools/local_cluster/cluster_file.h"
 #include "tools/local_cluster/local_cluster.h"

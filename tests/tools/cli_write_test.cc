@@ -10,7 +10,7 @@
 #include "common/base/status.h"
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 #include "tools/cli.h"
 
 namespace terrane::tools {

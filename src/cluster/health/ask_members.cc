@@ -5,7 +5,7 @@
 #include <future>
 #include <memory>
 
-#include "terrane/v1/raft.grpc.pb.h"
+#include "terrane/v1/raft.stubs.h"
 
 namespace terrane::health {
 

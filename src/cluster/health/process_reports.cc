@@ -5,7 +5,7 @@
 #include "common/runtime/metrics.h"
 #include "common/runtime/process_record.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/diagnostics.grpc.pb.h"
+#include "terrane/v1/diagnostics.stubs.h"
 
 namespace terrane::health {
 namespace {

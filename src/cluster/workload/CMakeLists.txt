@@ -1,1 +1,1 @@
-terrane_library(workload DEPS document proto)
+terrane_library(workload DEPS document proto HOT ALL)

@@ -1,2 +1,2 @@
-terrane_library(pipeline DEPS document)
-terrane_hot(pipeline)
+terrane_library(pipeline DEPS document HOT ALL)
+terrane_inline_more(pipeline)

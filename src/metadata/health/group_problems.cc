@@ -13,7 +13,7 @@
 #include "metadata/waiting.h"
 #include "net/rpc/headers.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::metadata {
 namespace {

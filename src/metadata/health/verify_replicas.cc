@@ -21,7 +21,7 @@
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::metadata {
 namespace {

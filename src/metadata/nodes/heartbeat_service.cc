@@ -10,7 +10,7 @@
 #include "metadata/nodes/node_steps.h"
 #include "metadata/state/node_records.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/node_links.grpc.pb.h"
+#include "terrane/v1/node_links.stubs.h"
 
 namespace terrane::metadata {
 namespace {

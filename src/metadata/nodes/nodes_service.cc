@@ -16,7 +16,7 @@
 #include "metadata/placement/copies.h"
 #include "metadata/state/node_records.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/nodes.grpc.pb.h"
+#include "terrane/v1/nodes.stubs.h"
 
 namespace terrane::metadata {
 namespace {

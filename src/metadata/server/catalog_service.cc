@@ -10,7 +10,7 @@
 #include "metadata/server/user_service.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -4,7 +4,7 @@
 #include "metadata/server/change_sources.h"
 #include "metadata/server/concerned_shards.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/changes.grpc.pb.h"
+#include "terrane/v1/changes.stubs.h"
 
 namespace terrane::metadata {
 namespace {

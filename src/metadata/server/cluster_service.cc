@@ -43,7 +43,7 @@
 #include "net/rpc/peer_bindings.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/cluster.grpc.pb.h"
+#include "terrane/v1/cluster.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -19,7 +19,7 @@
 #include "metadata/shard_claims.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -13,7 +13,7 @@
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/placement.grpc.pb.h"
+#include "terrane/v1/placement.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -9,7 +9,7 @@
 #include "document/validate.h"
 #include "metadata/node.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/access.grpc.pb.h"
+#include "terrane/v1/access.stubs.h"
 
 namespace terrane::metadata {
 namespace {

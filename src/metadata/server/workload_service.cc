@@ -12,7 +12,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/workload.grpc.pb.h"
+#include "terrane/v1/workload.stubs.h"
 
 namespace terrane::metadata {
 namespace {

@@ -1,1 +1,1 @@
-terrane_library(ownership DEPS rpc storage)
+terrane_library(ownership DEPS rpc storage HOT ALL)

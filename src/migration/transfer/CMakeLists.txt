@@ -1,1 +1,1 @@
-terrane_library(transfer DEPS ownership)
+terrane_library(transfer DEPS ownership HOT ALL)

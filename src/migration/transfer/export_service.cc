@@ -12,7 +12,7 @@
 #include "migration/transfer/import_source.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

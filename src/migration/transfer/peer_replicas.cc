@@ -9,7 +9,7 @@
 #include "common/base/status.h"
 #include "net/rpc/channel.h"
 #include "net/rpc/status.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -1,14 +1,10 @@
 #include "net/rpc/any_method.h"
 
-#include <grpcpp/impl/client_unary_call.h>
-#include <grpcpp/impl/codegen/proto_utils.h>
-#include <grpcpp/impl/rpc_method.h>
-#include <grpcpp/support/sync_stream.h>
-
 #include <memory>
 
 #include "common/base/random.h"
 #include "common/base/strings.h"
+#include "net/stubs/stub.h"
 
 namespace terrane::rpc {
 namespace {
@@ -45,17 +41,14 @@ grpc::Status CallMethod(grpc::Channel* channel, grpc::ClientContext* context, co
                         Message* response) {
   const std::string path = PathOfMethod(request, *response, /*streams=*/false);
   if (path.empty()) return NoMethodFor(request, *response);
-  const grpc::internal::RpcMethod method(path.c_str(), grpc::internal::RpcMethod::NORMAL_RPC);
-  return grpc::internal::BlockingUnaryCall(channel, method, context, request, response);
+  return stubs::Caller(channel->shared_from_this()).Call(path.c_str(), context, request, response);
 }
 
 grpc::Status ReadMethod(grpc::Channel* channel, grpc::ClientContext* context, const Message& request, Message* part,
                         const std::function<bool()>& take) {
   const std::string path = PathOfMethod(request, *part, /*streams=*/true);
   if (path.empty()) return NoMethodFor(request, *part);
-  const grpc::internal::RpcMethod method(path.c_str(), grpc::internal::RpcMethod::SERVER_STREAMING);
-  const std::unique_ptr<grpc::ClientReader<Message>> reader(
-      grpc::internal::ClientReaderFactory<Message>::Create(channel, method, context, request));
+  const auto reader = stubs::Caller(channel->shared_from_this()).Read<Message>(path.c_str(), context, request);
   bool wanted = true;
   while (reader->Read(part)) {
     wanted = wanted && take();

@@ -7,7 +7,7 @@
 #include "common/base/status.h"
 #include "common/runtime/logging.h"
 #include "net/rpc/machine_condition.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

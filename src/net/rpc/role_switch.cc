@@ -14,6 +14,7 @@
 
 #include "common/base/status.h"
 #include "net/rpc/status.h"
+#include "net/stubs/service.h"
 
 namespace terrane::rpc {
 namespace {
@@ -114,16 +115,14 @@ class RoleSwitch::Relay final : public MethodHandler {
   const std::unique_ptr<MethodHandler> absent_;
 };
 
-class RoleSwitch::Front final : public grpc::Service {
+class RoleSwitch::Front final : public stubs::Service {
  public:
   Front(Slot* slot, const google::protobuf::ServiceDescriptor& service) {
-    using grpc::internal::RpcMethod;
     for (int index = 0; index < service.method_count(); ++index) {
       const google::protobuf::MethodDescriptor& method = *service.method(index);
       const std::string& path = paths_.emplace_back(StrCat("/", service.full_name(), "/", method.name()));
-      const auto type = method.server_streaming() ? RpcMethod::SERVER_STREAMING : RpcMethod::NORMAL_RPC;
-      AddMethod(new grpc::internal::RpcServiceMethod(path.c_str(), type, nullptr));
-      MarkMethodCallback(index, new Relay(slot, index, method.server_streaming()));
+      const auto type = method.server_streaming() ? Method::SERVER_STREAMING : Method::NORMAL_RPC;
+      AddCallback(path.c_str(), type, new Relay(slot, index, method.server_streaming()));
     }
   }
 

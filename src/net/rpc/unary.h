@@ -75,54 +75,18 @@ inline void AddTrailers(const Call& call, grpc::CallbackServerContext* context) 
 
 namespace internal {
 
-class UnaryReactor final : public grpc::ServerUnaryReactor {
- public:
-  explicit UnaryReactor(grpc::CallbackServerContext* context)
-      : context_(context), call_(DeadlineOf(context->deadline()), StepTimeoutOf(*context)) {}
-  Call& call() { return call_; }
-  void End(const absl::Status& status) {
-    AddTrailers(call_, context_);
-    Finish(ToGrpc(call_.End(status)));
-  }
-  void OnCancel() override { call_.MarkCancelled(); }
-  void OnDone() override { delete this; }
-
- private:
-  grpc::CallbackServerContext* const context_;
-  Call call_;
-};
-
 // Calls `run` on the executor if the server's gate admits the call and there is room. Otherwise calls `refuse`.
-inline void AdmitAndRun(grpc::CallbackServerContext* context, Call* call, Executor* executor, Executor::Task run,
-                        Done refuse) {
-  Admit(context, call,
-        [executor, run = std::move(run), refuse = std::move(refuse)](const absl::Status& admitted) mutable {
-          if (!admitted.ok()) return refuse(admitted);
-          if (executor == nullptr) return run();
-          if (!executor->Post(std::move(run))) refuse(Unavailable("too many requests are waiting here; try again"));
-        });
-}
+void AdmitAndRun(grpc::CallbackServerContext* context, Call* call, Executor* executor, Executor::Task run, Done refuse);
 
 }  // namespace internal
 
 // Runs fn(const Call&, Done) on the executor, if the server's gate admits the call. With a null executor it runs in the callback and must not block. If the
 // executor is full, answers UNAVAILABLE, and nothing was done.
-template <typename Fn>
-grpc::ServerUnaryReactor* RunUnary(grpc::CallbackServerContext* context, Executor* executor, Fn fn) {
-  auto* reactor = new internal::UnaryReactor(context);
-  internal::AdmitAndRun(
-      context, &reactor->call(), executor,
-      [reactor, fn = std::move(fn)]() mutable {
-        fn(static_cast<const Call&>(reactor->call()), [reactor](const absl::Status& status) { reactor->End(status); });
-      },
-      [reactor](const absl::Status& status) { reactor->End(status); });
-  return reactor;
-}
+grpc::ServerUnaryReactor* RunUnary(grpc::CallbackServerContext* context, Executor* executor,
+                                   std::function<void(const Call&, Done)> fn);
 
 // For handlers that have their answer when they return: fn(const Call&) -> absl::Status. They may block.
-template <typename Fn>
-grpc::ServerUnaryReactor* RunBlocking(grpc::CallbackServerContext* context, Executor* executor, Fn fn) {
-  return RunUnary(context, executor, [fn = std::move(fn)](const Call& call, Done done) mutable { done(fn(call)); });
-}
+grpc::ServerUnaryReactor* RunBlocking(grpc::CallbackServerContext* context, Executor* executor,
+                                      std::function<absl::Status(const Call&)> fn);
 
 }  // namespace terrane::rpc

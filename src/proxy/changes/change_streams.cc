@@ -16,7 +16,7 @@
 #include "proxy/document_handlers.h"
 #include "proxy/read/find_plan.h"
 #include "proxy/route/shard_links.h"
-#include "terrane/v1/changes.grpc.pb.h"
+#include "terrane/v1/changes.stubs.h"
 
 namespace terrane::proxy {
 namespace {

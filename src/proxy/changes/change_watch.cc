@@ -6,7 +6,7 @@
 
 #include "net/rpc/leader_client.h"
 #include "proxy/route/shard_links.h"
-#include "terrane/v1/changes.grpc.pb.h"
+#include "terrane/v1/changes.stubs.h"
 
 namespace terrane::proxy {
 namespace {

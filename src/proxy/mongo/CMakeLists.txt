@@ -1,2 +1,3 @@
-terrane_library(mongo DEPS proxy)
+terrane_library(mongo DEPS proxy
+                HOT . protocol read session write)
 target_link_libraries(mongo PRIVATE PkgConfig::SNAPPY PkgConfig::ZLIB PkgConfig::ZSTD)

@@ -220,11 +220,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
 // The methods of a shard: kGet, kScan and so on. The types select the right overload of each.
 #define TERRANE_NAME_METHOD(name, Request, Response, number, path) \
-  inline constexpr ShardMethod<v1::Request, v1::Response> k##name = &ShardStub::async_interface::name;
+  inline constexpr ShardMethod<v1::Request, v1::Response> k##name = &ShardStub::Async::name;
 TERRANE_SHARD_METHODS(TERRANE_NAME_METHOD)
 #undef TERRANE_NAME_METHOD
 inline constexpr ShardMethod<v1::CountCopiesRequest, v1::CountCopiesResponse> kCountCopies =
-    &ShardStub::async_interface::CountCopies;
+    &ShardStub::Async::CountCopies;
 
 inline void ToProto(CollectionId collection, const routing::ChunkRoute& route, v1::Route* wire) {
   wire->set_collection_id(collection.value());

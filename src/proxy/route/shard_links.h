@@ -15,11 +15,11 @@
 #include "net/rpc/channel.h"
 #include "net/rpc/leader_tracker.h"
 #include "proxy/route/replica_choice.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::proxy {
 
-using ShardStub = v1::ShardDocuments::StubInterface;
+using ShardStub = v1::ShardDocuments::Stub;
 
 // The connection to one shard. Thread-safe; lives as long as its ShardLinks.
 class ShardLink {

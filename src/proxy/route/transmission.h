@@ -23,8 +23,8 @@
 namespace terrane::proxy {
 
 template <typename Request, typename Response>
-using ShardMethod = void (ShardStub::async_interface::*)(grpc::ClientContext*, const Request*, Response*,
-                                                         std::function<void(grpc::Status)>);
+using ShardMethod = void (ShardStub::Async::*)(grpc::ClientContext*, const Request*, Response*,
+                                               std::function<void(grpc::Status)>);
 
 class Transmission {
  public:

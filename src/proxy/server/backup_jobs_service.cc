@@ -6,7 +6,7 @@
 #include "net/rpc/any_method.h"
 #include "net/rpc/distances.h"
 #include "net/rpc/stream.h"
-#include "terrane/v1/backup_jobs.grpc.pb.h"
+#include "terrane/v1/backup_jobs.stubs.h"
 
 namespace terrane::proxy {
 namespace {

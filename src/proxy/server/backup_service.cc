@@ -2,7 +2,7 @@
 
 #include "net/rpc/any_method.h"
 #include "net/rpc/stream.h"
-#include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -1,11 +1,11 @@
 #include "proxy/server/cluster_forwarder.h"
 
 #include "net/rpc/stream.h"
-#include "terrane/v1/access.grpc.pb.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/nodes.grpc.pb.h"
-#include "terrane/v1/placement.grpc.pb.h"
-#include "terrane/v1/workload.grpc.pb.h"
+#include "terrane/v1/access.stubs.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/nodes.stubs.h"
+#include "terrane/v1/placement.stubs.h"
+#include "terrane/v1/workload.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -6,7 +6,7 @@
 #include "cluster/health/process_reports.h"
 #include "cluster/health/survivors.h"
 #include "net/rpc/any_method.h"
-#include "terrane/v1/diagnostics.grpc.pb.h"
+#include "terrane/v1/diagnostics.stubs.h"
 
 namespace terrane::proxy {
 namespace {

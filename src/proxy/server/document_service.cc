@@ -7,7 +7,7 @@
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
 #include "proxy/read/read_statements.h"
-#include "terrane/v1/documents.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -13,7 +13,7 @@
 #include "net/rpc/peer_bindings.h"
 #include "net/rpc/retry_policy.h"
 #include "proxy/server/questions.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "common/base/status.h"
 #include "net/rpc/leader_client.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -4,7 +4,7 @@
 
 #include "net/rpc/any_method.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup.stubs.h"
 
 namespace terrane::proxy {
 namespace {

@@ -4,7 +4,7 @@
 #include "net/rpc/scram.h"
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
-#include "terrane/v1/transactions.grpc.pb.h"
+#include "terrane/v1/transactions.stubs.h"
 
 namespace terrane::proxy {
 namespace {

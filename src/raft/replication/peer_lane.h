@@ -16,7 +16,7 @@
 #include "net/frames/tls.h"
 #include "net/rpc/peer_channel.h"
 #include "raft/replication/transport.h"
-#include "terrane/v1/raft.grpc.pb.h"
+#include "terrane/v1/raft.stubs.h"
 
 namespace terrane::replication {
 

@@ -17,7 +17,7 @@
 #include "raft/replication/pace.h"
 #include "raft/replication/replicated_log.h"
 #include "raft/replication/transport.h"
-#include "terrane/v1/raft.grpc.pb.h"
+#include "terrane/v1/raft.stubs.h"
 
 namespace terrane::replication {
 

@@ -9,7 +9,7 @@
 #include "common/runtime/periodic.h"
 #include "net/rpc/unary.h"
 #include "server/node/address_book.h"
-#include "terrane/v1/node_links.grpc.pb.h"
+#include "terrane/v1/node_links.stubs.h"
 
 namespace terrane::node {
 namespace {

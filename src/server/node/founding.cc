@@ -11,7 +11,7 @@
 #include "net/rpc/any_method.h"
 #include "net/rpc/channel.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/founding.grpc.pb.h"
+#include "terrane/v1/founding.stubs.h"
 
 namespace terrane::node {
 namespace {

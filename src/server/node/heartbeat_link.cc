@@ -7,7 +7,7 @@
 #include "net/rpc/leader_client.h"
 #include "server/node/identify.h"
 #include "server/node/roles.h"
-#include "terrane/v1/node_links.grpc.pb.h"
+#include "terrane/v1/node_links.stubs.h"
 
 namespace terrane::node {
 

@@ -1,16 +1,16 @@
 #include "server/node/role_services.h"
 
-#include "terrane/v1/access.grpc.pb.h"
-#include "terrane/v1/backup.grpc.pb.h"
-#include "terrane/v1/backup_jobs.grpc.pb.h"
-#include "terrane/v1/changes.grpc.pb.h"
-#include "terrane/v1/cluster.grpc.pb.h"
-#include "terrane/v1/metadata.grpc.pb.h"
-#include "terrane/v1/node_links.grpc.pb.h"
-#include "terrane/v1/nodes.grpc.pb.h"
-#include "terrane/v1/placement.grpc.pb.h"
-#include "terrane/v1/shard.grpc.pb.h"
-#include "terrane/v1/workload.grpc.pb.h"
+#include "terrane/v1/access.stubs.h"
+#include "terrane/v1/backup.stubs.h"
+#include "terrane/v1/backup_jobs.stubs.h"
+#include "terrane/v1/changes.stubs.h"
+#include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/metadata.stubs.h"
+#include "terrane/v1/node_links.stubs.h"
+#include "terrane/v1/nodes.stubs.h"
+#include "terrane/v1/placement.stubs.h"
+#include "terrane/v1/shard.stubs.h"
+#include "terrane/v1/workload.stubs.h"
 
 namespace terrane::node {
 

@@ -14,7 +14,7 @@
 #include "net/rpc/leader_client.h"
 #include "net/rpc/reshard_entries.h"
 #include "shard/jobs/reshard_steps.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -20,7 +20,7 @@
 #include "shard/jobs/replica_comparison.h"
 #include "shard/server/describe_copies.h"
 #include "shard/server/replica_changes.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -6,7 +6,7 @@
 #include "net/rpc/stream.h"
 #include "shard/backup/load_job.h"
 #include "shard/backup/save_jobs.h"
-#include "terrane/v1/backup_jobs.grpc.pb.h"
+#include "terrane/v1/backup_jobs.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

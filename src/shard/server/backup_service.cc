@@ -4,7 +4,7 @@
 #include "net/rpc/stream.h"
 #include "shard/backup/chunk_snapshot.h"
 #include "shard/server/admin_service.h"
-#include "terrane/v1/backup.grpc.pb.h"
+#include "terrane/v1/backup.stubs.h"
 
 namespace terrane::shard {
 namespace {

@@ -7,7 +7,7 @@
 #include "net/rpc/unary.h"
 #include "shard/read/change_page.h"
 #include "shard/transaction/transaction_path.h"
-#include "terrane/v1/changes.grpc.pb.h"
+#include "terrane/v1/changes.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -11,7 +11,7 @@
 #include "shard/read/causal_read.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/write/write_brake.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -11,7 +11,7 @@
 #include "shard/jobs/reshard_sender.h"
 #include "shard/jobs/reshard_steps.h"
 #include "shard/transaction/transaction_path.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -2,7 +2,7 @@
 
 #include "net/rpc/unary.h"
 #include "shard/transaction/transaction_path.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -2,7 +2,7 @@
 
 #include "common/base/status.h"
 #include "net/rpc/leader_client.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -11,7 +11,7 @@
 #include "net/rpc/channel.h"
 #include "net/rpc/server.h"
 #include "support/await.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
 namespace {

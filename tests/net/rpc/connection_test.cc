@@ -11,7 +11,7 @@
 #include "net/rpc/leader_client.h"
 #include "net/rpc/server.h"
 #include "support/fault_proxy.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

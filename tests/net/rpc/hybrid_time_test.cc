@@ -8,7 +8,7 @@
 #include "net/rpc/server.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

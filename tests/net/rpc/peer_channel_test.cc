@@ -11,7 +11,7 @@
 #include "net/rpc/unary.h"
 #include "support/certificates.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

@@ -9,8 +9,8 @@
 #include "net/rpc/address_map.h"
 #include "net/rpc/leader_client.h"
 #include "net/rpc/stream.h"
-#include "terrane/v1/documents.grpc.pb.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/documents.stubs.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

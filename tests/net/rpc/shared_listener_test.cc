@@ -10,8 +10,8 @@
 #include "net/frames/sockets.h"
 #include "net/rpc/channel.h"
 #include "net/rpc/stream.h"
-#include "terrane/v1/metadata.grpc.pb.h"
-#include "terrane/v1/shard.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
+#include "terrane/v1/shard.stubs.h"
 
 namespace terrane::rpc {
 namespace {

@@ -17,7 +17,7 @@
 #include "support/certificates.h"
 #include "support/fault_proxy.h"
 #include "support/temp_directory.h"
-#include "terrane/v1/metadata.grpc.pb.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::rpc {
 namespace {

@@ -1,0 +1,48 @@
+# How sources are compiled: which files share a run of the compiler, and how much it optimizes.
+
+# terrane_units(target [HOT folders...])
+# Compiles the target's files of each folder as one unit. That takes a third of the time that single files would, and an edit
+# compiles only its own folder again. Names in unnamed namespaces must differ within a folder.
+#
+# A release build optimizes the HOT folders with -O2, and all others with -O1. A folder is hot if it runs for each request or
+# each document. The folders are relative to the current one; `.` is that folder without its subfolders, and ALL means all.
+function(terrane_units target)
+  cmake_parse_arguments(ARG "" "" "HOT" ${ARGN})
+  foreach(folder ${ARG_HOT})
+    if(NOT folder STREQUAL "ALL" AND NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
+      message(FATAL_ERROR "${target} has no folder ${folder}")
+    endif()
+  endforeach()
+  if(ALL IN_LIST ARG_HOT)
+    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O2>)
+  endif()
+  if(NOT TERRANE_UNITS)
+    return()
+  endif()
+  set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP)
+  # A type that is private to one file looks as if every file had it.
+  target_compile_options(${target} PRIVATE $<$<COMPILE_LANGUAGE:CXX>:-Wno-subobject-linkage>)
+  get_target_property(sources ${target} SOURCES)
+  list(FILTER sources INCLUDE REGEX "\\.cc$")
+  foreach(source ${sources})
+    cmake_path(ABSOLUTE_PATH source)
+    cmake_path(GET source PARENT_PATH folder)
+    cmake_path(GET folder FILENAME group)
+    set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+    cmake_path(RELATIVE_PATH folder)
+    if(folder IN_LIST ARG_HOT)
+      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${group}_cxx.cxx
+                                  PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
+    endif()
+  endforeach()
+endfunction()
+
+# terrane_inline_more(library)
+# For the libraries whose code runs for each document of a search. These options save about a tenth of its time: a whole
+# folder exceeds what gcc inlines in one unit, and a vector load waits for the two stores that have just written its halves.
+function(terrane_inline_more name)
+  if(TERRANE_UNITS AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+    target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize --param=inline-unit-growth=120
+                                           --param=max-inline-insns-auto=30)
+  endif()
+endfunction()
