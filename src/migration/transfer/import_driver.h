@@ -22,6 +22,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/rate_limiter.h"
 #include "migration/transfer/import_host.h"
 #include "migration/transfer/import_segments.h"
 #include "migration/transfer/import_source.h"
@@ -136,7 +137,7 @@ class ImportDriver {
   SegmentPipeline* pipeline_ = nullptr;  // set while copying
   terrane::v1::ImportStatus status_;     // only what the shard's record does not contain
   terrane::v1::ImportStep step_;         // the coordinator's latest one
-  ByteSchedule schedule_;                // for the limit of this move
+  RateLimiter limiter_{kMoveBurst};      // for the limit of this move
   int64_t unstored_bytes_ = 0;           // received, and not yet in the shard's record
   int64_t failed_at_bytes_ = 0;          // the most unstored bytes at a failure since the last stored segment
   int64_t recent_bytes_ = 0;             // received since recent_since_

@@ -19,7 +19,7 @@ void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
       host_.pacer == nullptr ? "" : host_.pacer->Pace(bytes, Pacer::Side::kTarget, pace, stopping);
   std::unique_lock lock(mutex_);
   const MonotonicTime now = Clock::System()->Now();
-  const MonotonicTime until = schedule_.Take(bytes, pace.most_mb_per_s(), now);
+  const MonotonicTime until = limiter_.Take(bytes, pace.most_mb_per_s() * 1e6, now).end;
   unstored_bytes_ += bytes;
   recent_bytes_ += bytes;
   // A slow pace must not make an old error look as if it lasted. An error that comes at the same place again does last.

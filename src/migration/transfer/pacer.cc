@@ -15,18 +15,10 @@ constexpr milliseconds kCycle(1000);
 constexpr milliseconds kPause(120);
 // Less work than this in a cycle has no effect that could be measured, so a small move does not pause.
 constexpr int64_t kLeastBytesForAPause = 1 << 20;
-// A thread that was delayed may make up for this much time.
-constexpr milliseconds kCredit(40);
-// After a longer silence, the other shard would give up the call. The schedule keeps the rest of the debt.
+// After a longer silence, the other shard would give up the call. The rate limiter keeps the rest of the debt.
 constexpr milliseconds kLongestSleep(10'000);
 
 }  // namespace
-
-MonotonicTime ByteSchedule::Take(int64_t bytes, double mb_per_s, MonotonicTime now) {
-  if (mb_per_s <= 0) return free_ = now;
-  const std::chrono::nanoseconds takes(static_cast<int64_t>(static_cast<double>(bytes) * 1000 / mb_per_s));
-  return free_ = std::max<MonotonicTime>(free_, now - kCredit) + takes;
-}
 
 bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped) {
   constexpr std::chrono::nanoseconds kLook = milliseconds(20);
@@ -84,7 +76,7 @@ std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace,
   if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return "";
   const double rate = std::max(governor_.mb_per_s(), pace.least_mb_per_s());
   const MonotonicTime until =
-      std::max<MonotonicTime>(schedule_.Take(bytes, rate, now), pausing_ ? now + kPause - in_cycle : now);
+      std::max<MonotonicTime>(limiter_.Take(bytes, rate * 1e6, now).end, pausing_ ? now + kPause - in_cycle : now);
   last_work_ = until;
   const std::string_view reason = governor_.reason();
   lock.unlock();

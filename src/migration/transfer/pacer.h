@@ -9,20 +9,14 @@
 
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
+#include "common/base/rate_limiter.h"
 #include "migration/transfer/governor.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::shard {
 
-// Spreads bytes over time. Pure.
-class ByteSchedule {
- public:
-  // Returns the time at which work may continue after these bytes. 0 MB/s: no limit.
-  MonotonicTime Take(int64_t bytes, double mb_per_s, MonotonicTime now);
-
- private:
-  MonotonicTime free_{0};
-};
+// The burst of each rate limiter of a move. A thread that was delayed may make up for this much time.
+inline constexpr std::chrono::milliseconds kMoveBurst(40);
 
 // Sleeps for at most 10 s. Returns false if `stopped` has returned true before that time.
 bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped);
@@ -57,7 +51,7 @@ class Pacer {
 
   std::mutex mutex_;
   Governor governor_;
-  ByteSchedule schedule_;
+  RateLimiter limiter_{kMoveBurst};
   Health last_health_;
   // Of the present cycle, which ends with a pause:
   MonotonicTime began_ = Clock::System()->Now();

@@ -11,6 +11,8 @@ namespace {
 
 constexpr int kCheckpointStreams = 4;  // to peers, at the same time
 constexpr std::chrono::milliseconds kBetweenLooks{50};
+// After a pause, the streams may send as much at once as in this time.
+constexpr std::chrono::milliseconds kCheckpointBurst{100};
 
 }  // namespace
 
@@ -86,7 +88,9 @@ PeerService::PeerService(Identity identity, FileSystem* file_system, uint64_t ch
     : identity_(std::move(identity)),
       file_system_(file_system),
       start_again_(std::move(start_again)),
-      pace_(checkpoint_bytes_per_second, clock),
+      checkpoint_bytes_per_second_(checkpoint_bytes_per_second),
+      clock_(clock),
+      limiter_(kCheckpointBurst),
       executor_("ckpt", kCheckpointStreams) {}
 
 void PeerService::Open(PeerReceiver* receiver) {
@@ -220,8 +224,11 @@ grpc::ServerWriteReactor<v1::CheckpointChunk>* PeerService::FetchCheckpoint(grpc
 }
 
 absl::Status PeerService::WaitTurn(uint64_t bytes, const rpc::ServerStream<v1::CheckpointChunk>& stream) {
-  const auto until = std::chrono::steady_clock::now() + pace_.Book(bytes);
   std::unique_lock lock(wait_mutex_);
+  const MonotonicTime asked = clock_->Now();
+  const RateLimiter::Turn turn =
+      limiter_.Take(static_cast<int64_t>(bytes), static_cast<double>(checkpoint_bytes_per_second_), asked);
+  const auto until = std::chrono::steady_clock::now() + (turn.begin - asked);
   while (open_ && !stream.cancelled()) {
     const auto now = std::chrono::steady_clock::now();
     if (now >= until) return absl::OkStatus();

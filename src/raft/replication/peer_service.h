@@ -10,11 +10,11 @@
 #include <string>
 
 #include "common/base/clock.h"
+#include "common/base/rate_limiter.h"
 #include "common/runtime/executor.h"
 #include "net/frames/feed.h"
 #include "net/rpc/stream.h"
 #include "raft/replication/file_system.h"
-#include "raft/replication/pace.h"
 #include "raft/replication/replicated_log.h"
 #include "raft/replication/transport.h"
 #include "terrane/v1/raft.stubs.h"
@@ -113,8 +113,10 @@ class PeerService final : public v1::RaftTransport::CallbackService, public fram
   Gate gate_;
   std::atomic<uint64_t> opening_{0};  // differs for each log of this process
   IncomingStreams streams_;
-  Pace pace_;
+  const uint64_t checkpoint_bytes_per_second_;  // of all streams together; 0: no limit
+  Clock* const clock_;
   std::mutex wait_mutex_;
+  RateLimiter limiter_;  // under wait_mutex_
   std::condition_variable closed_;
   bool open_ = false;  // under wait_mutex_
   Executor executor_;  // destroyed first, because its tasks use the other members

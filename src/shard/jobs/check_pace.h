@@ -1,4 +1,4 @@
-// When the background checks of a replica read, and when they rest. Pure.
+// How long the background checks of a replica rest between their rounds. Pure.
 #pragma once
 
 #include <algorithm>
@@ -6,10 +6,14 @@
 #include <cstdint>
 
 #include "common/base/clock.h"
+#include "common/base/rate_limiter.h"
 
 namespace terrane::shard {
 
 struct CheckSettings {
+  // After a pause, a check may read as much at once as in this time.
+  static constexpr std::chrono::milliseconds kBurst{100};
+
   int64_t bytes_per_second = 8 << 20;  // 0: no checks
   // The shortest rest between two rounds, and the time between two comparisons of the replicas.
   std::chrono::milliseconds interval{std::chrono::minutes(1)};
@@ -25,12 +29,6 @@ class CheckPace {
   // REQUIRES: settings.bytes_per_second > 0
   explicit CheckPace(const CheckSettings& settings) : settings_(settings) {}
 
-  // Returns when the check may continue after so many more bytes. A pause earns it at most a short burst.
-  MonotonicTime Charge(int64_t bytes, MonotonicTime now) {
-    constexpr std::chrono::milliseconds kBurst(100);
-    return next_ = std::max(next_, now - kBurst) + TimeFor(bytes);
-  }
-
   // A small store is read a tenth of the time. A large one rests only as far as a round per week allows.
   MonotonicTime RestAfter(int64_t bytes_of_round) const {
     const MonotonicTime work = TimeFor(bytes_of_round);
@@ -45,13 +43,10 @@ class CheckPace {
 
  private:
   MonotonicTime TimeFor(int64_t bytes) const {
-    using Seconds = std::chrono::duration<double>;
-    const Seconds time(static_cast<double>(bytes) / static_cast<double>(settings_.bytes_per_second));
-    return std::chrono::duration_cast<MonotonicTime>(std::clamp<Seconds>(time, Seconds(0), kLongestRound));
+    return RateLimiter::TimeFor(bytes, static_cast<double>(settings_.bytes_per_second), kLongestRound);
   }
 
   const CheckSettings settings_;
-  MonotonicTime next_{0};
 };
 
 }  // namespace terrane::shard

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "common/base/random.h"
+#include "common/base/rate_limiter.h"
 #include "common/base/status.h"
 #include "migration/transfer/pacer.h"
 #include "net/rpc/leader_client.h"
@@ -124,8 +125,9 @@ class RekeyedSender {
       return !call_.Check(*Clock::System()).ok() || Clock::System()->Now() >= end_ + kLongestRoundOverrun;
     };
     if (core_.pacer != nullptr) core_.pacer->Pace(bytes, Pacer::Side::kSource, order_.pace(), stopped);
+    const RateLimiter::Turn turn = limiter_.Take(bytes, order_.pace().most_mb_per_s() * 1e6, Clock::System()->Now());
     // The metadata service waits for what remains at the end of the round.
-    SleepUntil(std::min(end_, schedule_.Take(bytes, order_.pace().most_mb_per_s(), Clock::System()->Now())), stopped);
+    SleepUntil(std::min(end_, turn.end), stopped);
   }
 
   const Core& core_;
@@ -134,7 +136,7 @@ class RekeyedSender {
   const MonotonicTime end_ = Clock::System()->Now() + std::chrono::milliseconds(order_.for_ms());
   v1::ReshardEntry empty_;
   std::map<std::string, RekeyedReceiver> receivers_;
-  ByteSchedule schedule_;
+  RateLimiter limiter_{kMoveBurst};
   v1::RekeyedSent sent_;
 };
 

@@ -281,7 +281,8 @@ bool Scrubber::Pace(int64_t bytes, bool may_wait) {
   check.set_checked_bytes(std::min(check.bytes(), check.checked_bytes() + bytes));
   Publish();
   if (now - saved_at_ > kBetweenSaves) Save();
-  return may_wait ? WaitUntil(pace_.Charge(bytes, now)) : Continues();
+  if (!may_wait) return Continues();
+  return WaitUntil(limiter_.Take(bytes, static_cast<double>(options_.settings.bytes_per_second), now).end);
 }
 
 void Scrubber::Publish() {

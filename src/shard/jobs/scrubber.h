@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/base/rate_limiter.h"
 #include "common/runtime/loop_thread.h"
 #include "migration/transfer/peer_replicas.h"
 #include "shard/core.h"
@@ -66,8 +67,9 @@ class Scrubber {
 
   const Core& core_;
   const Options options_;
+  const CheckPace pace_;
   // Only for the thread:
-  CheckPace pace_;
+  RateLimiter limiter_{CheckSettings::kBurst, CheckPace::kLongestRound};
   storage::TableFiles tables_;
   terrane::v1::CheckProgress progress_;
   MonotonicTime saved_at_{0};

@@ -6,7 +6,6 @@
 
 #include "common/base/status.h"
 #include "raft/replication/outgoing_checkpoints.h"
-#include "raft/replication/pace.h"
 #include "support/await.h"
 #include "support/clocks.h"
 #include "support/fault_file_system.h"
@@ -361,30 +360,22 @@ TEST(SendCheckpointTest, APlaceThatIsNoneIsRefused) {
   EXPECT_TRUE(send({"other", "5", 0}).ok()) << "from the beginning";
 }
 
-// No more than the rate, by a clock that goes on only while somebody waits.
-TEST(PaceTest, BoundsWhatIsSent) {
-  constexpr uint64_t kRate = 1'000'000;
-  HandClock clock;
-  const MonotonicTime began = clock.now;
-  Pace pace(kRate, &clock);
+TEST(SendCheckpointTest, WaitsForATurnBeforeAllBytes) {
   Peers peers;
   peers.Add(2, "c");
+  uint64_t granted = 0;
   uint64_t sent = 0;
-  auto wait = [&](uint64_t bytes) {
-    const auto turn = pace.Book(bytes);
-    clock.Advance(turn);
-    const double seconds = std::chrono::duration<double>(clock.now.load() - began + Pace::kBurst).count();
-    EXPECT_LE(static_cast<double>(sent), seconds * kRate + 1);
-    sent += bytes;
+  const auto wait = [&](uint64_t bytes) {
+    granted += bytes;
     return absl::OkStatus();
   };
-  ASSERT_TRUE(SendCheckpoint(&peers.disk, peers.peers[2].checkpoint, {}, wait, [](auto) { return true; }).ok());
-  EXPECT_EQ(sent, Peers::kTotal);
-  EXPECT_GE(clock.now.load() - began, std::chrono::milliseconds(1'800));
-  // And no less: nobody waits who need not.
-  EXPECT_LE(clock.now.load() - began, std::chrono::milliseconds(2'200));
-  Pace none(0, &clock);
-  EXPECT_EQ(none.Book(1 << 30).count(), 0);
+  const auto send = [&](const v1::CheckpointChunk& chunk) {
+    sent += chunk.data().size();
+    EXPECT_LE(sent, granted);
+    return true;
+  };
+  ASSERT_TRUE(SendCheckpoint(&peers.disk, peers.peers[2].checkpoint, {}, wait, send).ok());
+  EXPECT_EQ(granted, Peers::kTotal);
 }
 
 TEST(OutgoingCheckpointsTest, KeepsABegunOneLongerAndThroughARestart) {
