@@ -79,7 +79,8 @@ endfunction()
 
 # Sets a property of those tests of a binary that match the regex. ctest does that, because only it knows their names.
 function(terrane_test_property name regex property value)
-  set(script ${CMAKE_CURRENT_BINARY_DIR}/${name}_${property}.cmake)
+  string(MD5 hash "${regex}")
+  set(script ${CMAKE_CURRENT_BINARY_DIR}/${name}_${property}_${hash}.cmake)
   file(CONFIGURE OUTPUT ${script} @ONLY CONTENT [[
 foreach(test IN LISTS @name@_TESTS)
   if(test MATCHES [=[@regex@]=])

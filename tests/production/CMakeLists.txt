@@ -14,10 +14,14 @@ set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers productio
 set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3
               production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
-set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
+foreach(release ${TERRANE_RELEASES})
+  set_tests_properties(production.CommandsOf${release}Work PROPERTIES FIXTURES_REQUIRED release_${release})
+endforeach()
+set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastAnUpgradeFrom01
                      production.UsersKeepTheirRightsInAnUpgrade production.ArchiveContinuesAfterAnUpgrade
-                     production.CommandsOfEachReleaseWork
-                     PROPERTIES FIXTURES_REQUIRED old_programs)
+                     PROPERTIES FIXTURES_REQUIRED release_0913757)
+set_tests_properties(production.NewestReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
+                     PROPERTIES FIXTURES_REQUIRED release_e06f74c)
 # The locked Node.js runs only on x86-64.
 if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
   set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)

@@ -12,10 +12,11 @@ from typing import Any
 import bson
 from bson.raw_bson import RawBSONDocument
 
+import releases
 from backups import layout
 from nodes_of_test import Node, driver
 from s3_store import BUCKET, S3Store
-from site_of_test import SOURCE, Cluster, Site, free_address, skip, wait_until
+from site_of_test import SOURCE, Cluster, Site, free_address, wait_until
 
 COUNTERS = 16
 WINDOW = 10
@@ -395,9 +396,7 @@ def keeps_formats_2_and_3(site: Site) -> None:
 
 def continues_an_archive_after_an_upgrade(site: Site) -> None:
     new = site.terrane
-    site.terrane = new.parent.parent / "releases/0913757/terrane"
-    if not site.terrane.exists():
-        skip("the programs of 0913757 are missing; run this test with ./dev test --all")
+    site.terrane = releases.command_of(site, releases.LAST_OF_01)
     node = Node(site, "node").start()
     orders = driver(site, node).shop.orders
     orders.insert_many({"_id": number, "code": number} for number in range(1000))

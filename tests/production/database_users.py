@@ -6,12 +6,12 @@ from typing import Any
 
 from bson.int64 import Int64
 
-from downgrade import RELEASE
+import releases
 from grpc_client import GrpcClient
 from nodes_of_test import Node, driver
 from rights import expect_code
 from roles import code_of
-from site_of_test import PASSWORD, Cluster, Site, outside_program, skip, wait_until
+from site_of_test import PASSWORD, Cluster, Site, outside_program, wait_until
 from stand_in import Mongod
 
 SHA_1, SHA_256 = "SCRAM-SHA-1", "SCRAM-SHA-256"
@@ -233,9 +233,7 @@ def are_audited(site: Site) -> None:
 
 
 def keep_their_rights_in_an_upgrade(site: Site) -> None:
-    new, old = site.terrane, site.terrane.parent.parent / "releases" / RELEASE / "terrane"
-    if not old.exists():
-        skip(f"the programs of {RELEASE} are missing; run this test with ./dev test --all")
+    new, old = site.terrane, releases.command_of(site, releases.LAST_OF_01)
     site.terrane = old
     node, boss = node_with_boss(site)
     create(boss.shop, "app", "readWrite")

@@ -1,12 +1,12 @@
-"""Before `upgrade finish`, the previous release runs again on the directories of this one."""
+"""Before `upgrade finish`, an earlier release runs again on the directories of this one."""
 import os
 from pathlib import Path
 
+import releases
 from nodes_of_test import Node, driver, three_nodes
-from site_of_test import Site, skip, wait_until
+from site_of_test import Site, wait_until
 
-RELEASE = "0913757"
-MEGABYTES = 140  # more than the log of that release keeps
+MEGABYTES = 140  # more than the log keeps
 COPY_RATE = ["--checkpoint-rate", "8MiB"]
 
 
@@ -21,17 +21,16 @@ def _leader(nodes: list[Node]) -> Node:
     return next(node for node in nodes if node.address == nodes[0].status()["shards"][0]["leader_endpoint"])
 
 
-def old_release_runs_again_after_a_kill_during_a_copy(site: Site) -> None:
-    new = site.terrane
-    old = new.parent.parent / "releases" / RELEASE / "terrane"
-    if not old.exists():
-        skip(f"the programs of {RELEASE} are missing; run this test with ./dev test --all")
+def runs_again_after_a_kill_during_a_copy(site: Site, release: str) -> None:
+    new, old = site.terrane, releases.command_of(site, release)
+    # At the feature levels of 0.1, the log is short anyway.
+    flags = COPY_RATE if release == releases.LAST_OF_01 else [*COPY_RATE, "--keep-log-bytes", "1MiB"]
     site.terrane = old
     nodes = three_nodes(site)
     site.terrane = new
     for node in nodes:
         node.kill()
-        node.flags += COPY_RATE
+        node.flags += flags
         node.start().await_voters(3)
 
     leader = _leader(nodes)
@@ -48,7 +47,7 @@ def old_release_runs_again_after_a_kill_during_a_copy(site: Site) -> None:
 
     site.terrane = old
     for node in nodes:
-        del node.flags[-len(COPY_RATE):]
+        del node.flags[-len(flags):]
         node.launch()
     leader.await_voters(3)
     wait_until(lambda: "all replicas are equal" in site.attempt("verify", "shop.orders", "--proxy", leader.address).stdout,

@@ -2,16 +2,15 @@
 import json
 import subprocess
 
-from site_of_test import Cluster, Site, skip
+import releases
+from site_of_test import Cluster, Site
 
-RELEASES = ("5bbd9fd", "faaaf44", "0913757")
 DOCUMENTS = 2000
 
 
-def use_command(site: Site, cluster: Cluster, release: str) -> None:
-    program = site.terrane.parent.parent / "releases" / release / "terrane"
-    if not program.exists():
-        skip(f"the programs of {release} are missing; run this test with ./dev test --all")
+def commands_work(site: Site, release: str) -> None:
+    program = releases.command_of(site, release)
+    cluster = Cluster(site, "--shards", "2", secured=False)
 
     def run(*words: str, exit_code: int = 0) -> str:
         done = subprocess.run([str(program), *words, "--proxy", cluster.proxy], capture_output=True, text=True, cwd=site.work, check=False)
@@ -32,7 +31,7 @@ def use_command(site: Site, cluster: Cluster, release: str) -> None:
     run("chunk", "move", name, "--key", '{"_id": 0}', "--to", "s2" if owner == "s1" else "s1", "--wait")
     assert [json.loads(line) for line in run("find", name, '{"n": 100}').splitlines()] == [{"_id": -1, "n": 100}, {"_id": 1, "n": 100}]
     assert run("count", name).replace(",", "") == f"{DOCUMENTS}\n"
-    if release != RELEASES[0]:
+    if release != releases.FIRST:
         run("index", "create", name, '{"n": 1}')
         assert "n_1" in run("index", "list", name)
         totals = run("aggregate", name, '[{"$match": {"n": 100}}, {"$group": {"_id": 0, "sum": {"$sum": "$n"}}}]')
@@ -43,9 +42,3 @@ def use_command(site: Site, cluster: Cluster, release: str) -> None:
     run("migration", "list")
     run("check")
     run("status")
-
-
-def commands_of_each_release_work(site: Site) -> None:
-    cluster = Cluster(site, "--shards", "2", secured=False)
-    for release in RELEASES:
-        use_command(site, cluster, release)

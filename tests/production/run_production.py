@@ -73,6 +73,7 @@ import reads
 import recovery
 import regions
 import release_fixture
+import releases
 import replica_set
 import resources
 import restored_moments
@@ -172,7 +173,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "SplitEventsComeInFragmentsAndResumeBetweenThem": split_events.come_in_fragments_and_resume_between_them,
     "OrderedChangesGiveTheResultsOfSingleOnes": ordered_changes.give_the_results_of_single_ones,
     "OrderedChangesCountOnceBesideRivalsAndKills": ordered_changes.count_once_beside_rivals_and_kills,
-    "AllKindsOfWritesOutlastARollingUpgrade": upgraded_writes.outlast_a_rolling_upgrade,
+    "AllKindsOfWritesOutlastARollingUpgrade": lambda site: upgraded_writes.outlast_a_rolling_upgrade(site, releases.NEWEST),
+    "AllKindsOfWritesOutlastAnUpgradeFrom01": lambda site: upgraded_writes.outlast_a_rolling_upgrade(site, releases.LAST_OF_01),
     "OrderedInsertsObeyWtimeout": ordered_inserts.obey_wtimeout,
     "OrderedInsertsLeaveNoGapWhenKilled": ordered_inserts.leave_no_gap_when_killed,
     "ErrorsOfExprFailEveryKindOfRequest": expression_errors.fail_every_kind_of_request,
@@ -360,7 +362,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "AClusterOfLevel20OpensWithAllItsKindsOfData": release_fixture.opens_and_goes_on,
     "ASingleNodeMovesToAnotherMachine": node_changes.single_node_moves_to_another_machine,
     "MaintenanceWaitsForANewDisk": node_changes.maintenance_waits_for_a_new_disk,
-    "CommandsOfEachReleaseWork": old_clients.commands_of_each_release_work,
+    "CommandsOf5bbd9fdWork": lambda site: old_clients.commands_work(site, "5bbd9fd"),
+    "CommandsOffaaaf44Work": lambda site: old_clients.commands_work(site, "faaaf44"),
+    "CommandsOf0913757Work": lambda site: old_clients.commands_work(site, "0913757"),
+    "CommandsOfe06f74cWork": lambda site: old_clients.commands_work(site, "e06f74c"),
     "AStoppingNodeEndsItsRequests": node_changes.stopping_node_ends_its_requests,
     "CursorsAndTransactionsOutliveChangesOfRoles": links.sessions_outlive_changes_of_roles,
     "FrozenNodesAndLostPacketsCostAFailover": links.frozen_nodes_and_lost_packets_cost_a_failover,
@@ -368,7 +373,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "StatusNamesASilentNameServer": lambda site: faults_table.check_row(site, "dns", "follower"),
     "DriversLeaveANodeThatCannotCallOthers": lambda site: faults_table.check_row(site, "calls-out", "leader"),
     "ReplicasRecoverWhenDamageOnAllIsGone": lambda site: faults_table.check_row(site, "data-bit", "all"),
-    "OldReleaseRunsAgainAfterAKillDuringACopy": downgrade.old_release_runs_again_after_a_kill_during_a_copy,
+    "OldReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.LAST_OF_01),
+    "NewestReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.NEWEST),
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
     "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,

@@ -6,9 +6,9 @@ from typing import Any
 
 from pymongo import DeleteOne, InsertOne, ReplaceOne, UpdateOne
 
-from downgrade import RELEASE
+import releases
 from nodes_of_test import driver, three_nodes
-from site_of_test import Site, skip, wait_until
+from site_of_test import Site, wait_until
 
 ANY_CASE = {"locale": "en", "strength": 2}
 COUNTERS = range(12)
@@ -59,11 +59,9 @@ def _change_many(orders: Any, n: int) -> None:
     assert orders.delete_many({"many": n + 1}).deleted_count == 10
 
 
-def outlast_a_rolling_upgrade(site: Site) -> None:
+def outlast_a_rolling_upgrade(site: Site, release: str) -> None:
     new = site.terrane
-    site.terrane = new.parent.parent / "releases" / RELEASE / "terrane"
-    if not site.terrane.exists():
-        skip(f"the programs of {RELEASE} are missing; run this test with ./dev test --all")
+    site.terrane = releases.command_of(site, release)
     nodes = three_nodes(site)
     nodes[0].run("collection", "create", "shop.orders", "--shard-key", '{"k": "hashed"}', "--chunks", "4")
     site.terrane = new

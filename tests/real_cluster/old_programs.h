@@ -18,7 +18,7 @@ struct OldRelease {
   // Empty: the programs are there.
   std::string WhyMissing() const {
     if (std::filesystem::exists(Programs() / "done")) return "";
-    std::string why = "the old programs are missing; run this test with ./dev test --all";
+    std::string why = "the old programs are missing; run this test with ./dev test -R";
     std::getline(std::ifstream(Programs() / "missing"), why);
     return why;
   }
@@ -26,6 +26,6 @@ struct OldRelease {
   friend std::ostream& operator<<(std::ostream& out, const OldRelease& release) { return out << release.commit; }
 };
 
-inline constexpr OldRelease kOldReleases[] = {{"5bbd9fd", 1}, {"faaaf44", 11}, {"0913757", 19}};
+inline constexpr OldRelease kOldReleases[] = {{"5bbd9fd", 1}, {"faaaf44", 11}, {"0913757", 19}, {"e06f74c", 20}};
 
 }  // namespace terrane::testing

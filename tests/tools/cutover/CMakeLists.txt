@@ -13,6 +13,6 @@ foreach(test follow_test switch_test force_test obstacle_test series_test shadow
   add_test(NAME cutover.mongodb.${test} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mongodb/${test}.py $<TARGET_FILE:terrane>)
   set_tests_properties(cutover.mongodb.${test} PROPERTIES TIMEOUT 1200 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()
-set_property(TEST cutover.mongodb.shadow_test APPEND PROPERTY FIXTURES_REQUIRED old_programs)
+set_property(TEST cutover.mongodb.shadow_test APPEND PROPERTY FIXTURES_REQUIRED release_0913757)
 # On an overloaded machine MongoDB does not set its write block in time, and the tool gives the switch up.
 set_tests_properties(cutover.mongodb.switch_test PROPERTIES RUN_SERIAL TRUE)
