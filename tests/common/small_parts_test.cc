@@ -5,7 +5,6 @@
 #include <set>
 #include <thread>
 
-#include "common/base/histogram.h"
 #include "common/base/random.h"
 #include "common/base/units.h"
 #include "common/runtime/process.h"
@@ -56,32 +55,6 @@ TEST(UnitsTest, ReadsAndWrites) {
   EXPECT_EQ(FormatMillis(6.13), "6.1 ms");
   EXPECT_EQ(FormatMillis(1400), "1.4 s");
   EXPECT_EQ(FormatMillis(38 * 60e3), "38 min");
-}
-
-TEST(HistogramTest, PercentilesAreWithinABucket) {
-  Histogram h;
-  EXPECT_EQ(h.Percentile(0.5), 0u);
-  for (uint64_t i = 1; i <= 100'000; ++i) h.Record(i);
-  EXPECT_EQ(h.Count(), 100'000u);
-  EXPECT_EQ(h.Max(), 100'000u);
-  EXPECT_NEAR(h.Percentile(0.5), 50'000, 50'000 * 0.04);
-  EXPECT_NEAR(h.Percentile(0.99), 99'000, 99'000 * 0.04);
-  EXPECT_EQ(h.Percentile(1.0), 100'000u);
-  h.Record(~uint64_t{0});
-  EXPECT_EQ(h.Max(), ~uint64_t{0});
-  EXPECT_EQ(h.Percentile(1.0), ~uint64_t{0});
-}
-
-TEST(HistogramTest, MergeAddsUp) {
-  Histogram a, b;
-  a.Record(3);
-  b.Record(5);
-  b.Record(1'000'000);
-  a.Merge(b);
-  EXPECT_EQ(a.Count(), 3u);
-  EXPECT_EQ(a.Sum(), 1'000'008u);
-  EXPECT_EQ(a.Percentile(0.5), 5u);
-  EXPECT_EQ(a.Max(), 1'000'000u);
 }
 
 TEST(ProcessTest, StopSignalIsWaitedFor) {

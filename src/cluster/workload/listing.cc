@@ -5,7 +5,7 @@
 #include <vector>
 
 #include "cluster/workload/blocks.h"
-#include "cluster/workload/durations.h"
+#include "cluster/workload/duration_scale.h"
 #include "cluster/workload/index_advice.h"
 #include "common/base/status.h"
 #include "document/collection_kind.h"
@@ -14,6 +14,10 @@ namespace terrane::workload {
 namespace {
 
 constexpr double kP99 = 0.99;
+
+double PercentileMs(const v1::DurationCounts& durations, double share) {
+  return DurationBuckets::Percentile(durations.counts(), share);
+}
 
 double RankOf(const v1::QueryFigures& figures, v1::ListQueriesRequest::Order order) {
   if (order == v1::ListQueriesRequest::P99) return PercentileMs(figures.durations(), kP99);

@@ -4,7 +4,7 @@
 #include <vector>
 
 #include "absl/strings/str_join.h"
-#include "cluster/workload/durations.h"
+#include "cluster/workload/duration_scale.h"
 #include "cluster/workload/filter_shape.h"
 #include "cluster/workload/query_shape.h"
 #include "common/base/strings.h"
@@ -35,7 +35,7 @@ void AddFigures(const v1::QueryFigures& more, v1::QueryFigures* sum) {
   AddWork({more.keys(), more.documents(), more.matches(), more.scans(), more.sorts(), {}}, sum);
   for (const std::string& index : more.indexes()) AddName(index, sum->mutable_indexes());
   for (const std::string& application : more.applications()) AddName(application, sum->mutable_applications());
-  Add(more.durations(), sum->mutable_durations());
+  DurationBuckets::Merge(more.durations().counts(), sum->mutable_durations()->mutable_counts());
   sum->set_last_ms(std::max(sum->last_ms(), more.last_ms()));
 }
 
@@ -48,7 +48,7 @@ void Tally::Add(std::string_view key, absl::FunctionRef<v1::QueryShape()> shape,
   figures.set_microseconds(figures.microseconds() + request.lasted.count());
   figures.set_last_ms(request.ended.count());
   AddWork(request.work, &figures);
-  Record(request.lasted, figures.mutable_durations());
+  DurationBuckets::Record(request.lasted, figures.mutable_durations()->mutable_counts());
   if (!request.application.empty() && std::ranges::count(figures.applications(), request.application) == 0)
     AddName(Excerpt(request.application), figures.mutable_applications());
   for (const SearchWork::Index& index : request.work.indexes)
@@ -57,7 +57,7 @@ void Tally::Add(std::string_view key, absl::FunctionRef<v1::QueryShape()> shape,
   v1::LoadSample& sample = SampleAt(request.ended);
   request.writes ? sample.set_writes(sample.writes() + 1) : sample.set_reads(sample.reads() + 1);
   sample.set_errors(sample.errors() + (request.failed ? 1 : 0));
-  Record(request.lasted, sample.mutable_durations());
+  DurationBuckets::Record(request.lasted, sample.mutable_durations()->mutable_counts());
 }
 
 void Tally::AddRefused(WallTime now, int64_t requests) {
@@ -78,7 +78,7 @@ void Tally::Add(const v1::WorkloadFigures& figures) {
     sum.set_writes(sum.writes() + more.writes());
     sum.set_errors(sum.errors() + more.errors());
     sum.set_refused(sum.refused() + more.refused());
-    workload::Add(more.durations(), sum.mutable_durations());
+    DurationBuckets::Merge(more.durations().counts(), sum.mutable_durations()->mutable_counts());
   }
 }
 

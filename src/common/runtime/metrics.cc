@@ -4,6 +4,7 @@
 #include <mutex>
 #include <set>
 
+#include "common/base/buckets.h"
 #include "common/base/strings.h"
 
 namespace terrane::metrics {
@@ -34,16 +35,20 @@ void AppendLabelValue(std::string_view value, std::string* out) {
 
 }  // namespace
 
+size_t DurationScale::BucketOf(double seconds) {
+  size_t bucket = 0;
+  while (bucket < kSeconds.size() && seconds > kSeconds[bucket]) ++bucket;
+  return bucket;
+}
+
 void Durations::Record(std::chrono::nanoseconds duration) {
   const double value = std::chrono::duration<double>(duration).count();
-  size_t bucket = 0;
-  while (bucket < kSeconds.size() && value > kSeconds[bucket]) ++bucket;
-  ++counts[bucket];
+  Buckets<DurationScale>::Record(value, &counts);
   seconds += value;
 }
 
 Durations& Durations::operator+=(const Durations& other) {
-  for (size_t i = 0; i < counts.size(); ++i) counts[i] += other.counts[i];
+  Buckets<DurationScale>::Merge(other.counts, &counts);
   seconds += other.seconds;
   return *this;
 }
@@ -69,7 +74,7 @@ void Page::Histogram(std::string_view name, std::string_view help, const Labels&
   int64_t count = 0;
   for (size_t i = 0; i < durations.counts.size(); ++i) {
     count += durations.counts[i];
-    const std::string bound = i < Durations::kSeconds.size() ? NumberText(Durations::kSeconds[i]) : "+Inf";
+    const std::string bound = i < DurationScale::kSeconds.size() ? NumberText(DurationScale::kSeconds[i]) : "+Inf";
     Labels with_bound = labels;
     with_bound.emplace_back("le", bound);
     AppendSample(StrCat(name, "_bucket"), with_bound, static_cast<double>(count), family);

@@ -19,15 +19,19 @@
 
 namespace terrane::metrics {
 
-// Counts durations in fixed buckets. Not thread-safe.
-struct Durations {
+struct DurationScale {
   // The upper bounds of the buckets. One more bucket takes the rest.
   static constexpr std::array<double, 16> kSeconds = {0.00005, 0.0001, 0.00025, 0.0005, 0.001, 0.0025, 0.005, 0.01,
                                                       0.025,   0.05,   0.1,     0.25,   0.5,   1,      2.5,   10};
+  static size_t BucketOf(double seconds);
+};
+
+// The figures of a histogram of durations. Not thread-safe.
+struct Durations {
   void Record(std::chrono::nanoseconds duration);
   Durations& operator+=(const Durations& other);
 
-  std::array<int64_t, kSeconds.size() + 1> counts{};
+  std::array<int64_t, DurationScale::kSeconds.size() + 1> counts{};
   double seconds = 0;
 };
 

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <array>
 
+#include "common/base/buckets.h"
+
 namespace terrane::mongo {
 namespace {
 
@@ -17,10 +19,12 @@ constexpr auto kLatencyBounds = [] {
   return bounds;
 }();
 
-void AddToBucket(int bucket, int64_t count, v1::Latencies* latencies) {
-  if (latencies->buckets_size() <= bucket) latencies->mutable_buckets()->Resize(bucket + 1, 0);
-  latencies->set_buckets(bucket, latencies->buckets(bucket) + count);
-}
+struct LatencyScale {
+  static size_t BucketOf(int64_t micros) {
+    const auto* const above = std::upper_bound(kLatencyBounds.begin() + 1, kLatencyBounds.end(), micros);
+    return static_cast<size_t>(above - kLatencyBounds.begin()) - 1;
+  }
+};
 
 Builder ShowLatencies(const v1::Latencies& latencies, bool with_histogram) {
   Builder shown;
@@ -40,14 +44,13 @@ Builder ShowLatencies(const v1::Latencies& latencies, bool with_histogram) {
 void RecordLatency(int64_t micros, v1::Latencies* latencies) {
   latencies->set_count(latencies->count() + 1);
   latencies->set_micros(latencies->micros() + micros);
-  const auto* const above = std::upper_bound(kLatencyBounds.begin() + 1, kLatencyBounds.end(), micros);
-  AddToBucket(static_cast<int>(above - kLatencyBounds.begin()) - 1, 1, latencies);
+  Buckets<LatencyScale>::Record(micros, latencies->mutable_buckets());
 }
 
 void AddLatencies(const v1::Latencies& more, v1::Latencies* sum) {
   sum->set_count(sum->count() + more.count());
   sum->set_micros(sum->micros() + more.micros());
-  for (int i = 0; i < more.buckets_size(); ++i) AddToBucket(i, more.buckets(i), sum);
+  Buckets<LatencyScale>::Merge(more.buckets(), sum->mutable_buckets());
 }
 
 void AddUsage(const v1::CollectionUsage& more, v1::CollectionUsage* sum) {
