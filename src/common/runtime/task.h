@@ -15,23 +15,34 @@
 
 namespace terrane {
 
-// A result and the coroutine that waits for it. Whichever comes second continues the coroutine.
-template <typename T>
+// A result and the coroutine that waits for it. Whichever comes second continues the coroutine. With `OneThread`, the
+// same thread must call Wait and Deliver, which saves them an atomic exchange.
+template <typename T, bool OneThread = false>
 class Rendezvous {
  public:
   bool HasResult() const { return has_one_.load(std::memory_order_acquire); }
   // False: the result is there. Not inlined, because another thread may free the coroutine before this returns.
   [[gnu::noinline]] bool Wait(std::coroutine_handle<> waiting) {
     waiting_ = waiting;
-    return !has_one_.exchange(true, std::memory_order_acq_rel);
+    return !ComesSecond();
   }
   void Set(T result) { result_.emplace(std::move(result)); }
   [[gnu::noinline]] void Deliver() {
-    if (has_one_.exchange(true, std::memory_order_acq_rel)) waiting_.resume();
+    if (ComesSecond()) waiting_.resume();
   }
   T Take() { return *std::move(result_); }
 
  private:
+  bool ComesSecond() {
+    if constexpr (OneThread) {
+      const bool second = has_one_.load(std::memory_order_relaxed);
+      has_one_.store(true, std::memory_order_relaxed);
+      return second;
+    } else {
+      return has_one_.exchange(true, std::memory_order_acq_rel);
+    }
+  }
+
   std::optional<T> result_;
   std::coroutine_handle<> waiting_;
   std::atomic<bool> has_one_{false};
@@ -98,16 +109,27 @@ Detached WhenEnded(Task<T> task, Then then) {
   then(std::move(result));
 }
 
-template <typename T, typename Start>
+// Says where a coroutine continues after a callback. Such an object is made on the thread that begins the wait.
+struct OnThreadOfCallback {
+  // Whether Run always uses the thread that has made the object.
+  static constexpr bool kIsOneThread = false;
+
+  template <typename Continue>
+  void Run(Continue go_on) const {
+    go_on();
+  }
+};
+
+template <typename T, typename Where, typename Start>
 class CallbackAwaiter {
  public:
   explicit CallbackAwaiter(Start start) : start_(std::move(start)) {}
 
   bool await_ready() const { return false; }
   bool await_suspend(std::coroutine_handle<> waiting) {
-    start_([result = &result_](T value) {
-      result->Set(std::move(value));
-      result->Deliver();
+    start_([this](T value) {
+      result_.Set(std::move(value));
+      where_.Run([this] { result_.Deliver(); });
     });
     return result_.Wait(waiting);
   }
@@ -115,14 +137,15 @@ class CallbackAwaiter {
 
  private:
   Start start_;
-  Rendezvous<T> result_;
+  [[no_unique_address]] Where where_;
+  Rendezvous<T, Where::kIsOneThread> result_;
 };
 
 // Awaits a function with a callback: `co_await Callback<int>([&](auto then) { ... })` yields what `then` gets. If `then`
-// is called before the function returns, the coroutine stays on its thread.
-template <typename T = absl::Status, typename Start>
-CallbackAwaiter<T, Start> Callback(Start start) {
-  return CallbackAwaiter<T, Start>(std::move(start));
+// is called before the function returns, the coroutine stays on its thread. Otherwise `Where` chooses the thread.
+template <typename T = absl::Status, typename Where = OnThreadOfCallback, typename Start>
+CallbackAwaiter<T, Where, Start> Callback(Start start) {
+  return CallbackAwaiter<T, Where, Start>(std::move(start));
 }
 
 #define TERRANE_CO_RETURN_IF_ERROR(expr)                \

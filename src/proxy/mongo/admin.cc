@@ -51,7 +51,7 @@ Task ListFindings(Command& command, const Message& request, std::vector<std::str
 
 Task RefreshRoutes(Command& command) {
   const proxy::Entrance& proxy = command.shared.proxy;
-  co_return co_await UntilDone([&](frames::Done done) {
+  co_return co_await CallbackOnLoop([&](frames::Done done) {
     proxy.refresher->Refresh(command.DeadlineOr(proxy.default_deadline), std::move(done));
   });
 }
@@ -84,7 +84,7 @@ Task Open(Command& command, IfMissing if_missing, std::shared_ptr<const proxy::O
   constexpr int kMostCreations = 10;
   const proxy::Entrance& proxy = command.shared.proxy;
   for (int creations = 0;; ++creations) {
-    absl::Status status = co_await UntilDone([&](frames::Done done) {
+    absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
       proxy.catalog->Open(command.collection, command.DeadlineOr(proxy.default_deadline),
                           [&, done = std::move(done)](auto opened) {
                             *collection = opened.value_or(nullptr);

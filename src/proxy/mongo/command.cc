@@ -281,7 +281,7 @@ std::vector<std::string_view> Command::Statements(std::string_view field, std::o
 }
 
 Task Command::OnWorker(const std::function<absl::Status()>& work) {
-  co_return co_await UntilDone([&](const frames::Done& done) {
+  co_return co_await CallbackOnLoop([&](const frames::Done& done) {
     if (!shared.workers.Post([&work, done] { done(work()); }))
       done(Unavailable("too many commands are waiting here; try again"));
   });
@@ -293,7 +293,7 @@ Task Command::PauseBeforeAskingAgain() {
   if (max_time && now >= began + *max_time)
     co_return absl::DeadlineExceededError("the work continues in the background");
   const std::chrono::nanoseconds pause = PauseBetweenLooks(now - began);
-  co_return co_await UntilDone(
+  co_return co_await CallbackOnLoop(
       [&](const frames::Done& done) { shared.timer.After(pause, [done] { done(absl::OkStatus()); }); });
 }
 

@@ -79,7 +79,7 @@ class Command {
   template <typename In, typename Out>
   auto Call(void (proxy::DocumentHandlers::*handler)(const frames::Call&, const In*, Out*, frames::Done) const,
             const In& in, Out* out) {
-    return UntilDone([this, handler, &in, out](frames::Done done) {
+    return CallbackOnLoop([this, handler, &in, out](frames::Done done) {
       (shared.proxy.documents->*handler)(*call_, &in, out, std::move(done));
     });
   }

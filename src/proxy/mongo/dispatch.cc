@@ -141,7 +141,7 @@ Task RunUnlessLocked(Command& command, const KnownCommand* known, const std::opt
 }
 
 Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, std::optional<access::Need> need) {
-  const absl::Status ready = co_await UntilDone(
+  const absl::Status ready = co_await CallbackOnLoop(
       [&](const frames::Done& done) { command.shared.proxy.guard->AwaitReady(command.call(), done); });
   if (!ready.ok()) co_return ready;
   co_return co_await RunUnlessLocked(command, known, need);

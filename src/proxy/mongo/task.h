@@ -1,7 +1,6 @@
 // Commands are coroutines (common/runtime/task.h). They run on the loop of their connection, and wait without blocking it.
 #pragma once
 
-#include <coroutine>
 #include <utility>
 
 #include "absl/status/status.h"
@@ -17,36 +16,25 @@ inline Task Ended(absl::Status status) {
   co_return status;
 }
 
-// Awaits a function with a callback: `co_await UntilDone([&](frames::Done done) { ... })` yields the status that `done`
-// gets, on any thread.
-template <typename Start>
-class UntilDone {
+// Continues a coroutine on the loop on which it began to wait.
+class OnSameLoop {
  public:
-  explicit UntilDone(Start start) : start_(std::move(start)) {}
+  static constexpr bool kIsOneThread = true;
 
-  bool await_ready() const { return false; }
-  bool await_suspend(std::coroutine_handle<> waiting) {
-    start_([this](absl::Status status) {
-      status_ = std::move(status);
-      frames::Loop::Current() == loop_ ? Resume() : loop_->Post([this] { Resume(); });
-    });
-    waiting_ = waiting;
-    return !done_;
+  template <typename Continue>
+  void Run(Continue go_on) const {
+    frames::Loop::Current() == loop_ ? go_on() : loop_->Post(go_on);
   }
-  absl::Status await_resume() { return std::move(status_); }
 
  private:
-  void Resume() {
-    done_ = true;
-    if (waiting_) waiting_.resume();
-  }
-
-  Start start_;
   frames::Loop* const loop_ = frames::Loop::Current();
-  absl::Status status_;
-  // Only the loop uses these two.
-  std::coroutine_handle<> waiting_;  // null while start_ runs
-  bool done_ = false;
 };
+
+// `co_await CallbackOnLoop([&](frames::Done done) { ... })` yields the status that `done` gets. Any thread may call
+// `done`, and the command continues on its loop.
+template <typename Start>
+auto CallbackOnLoop(Start start) {
+  return Callback<absl::Status, OnSameLoop>(std::move(start));
+}
 
 }  // namespace terrane::mongo

@@ -13,7 +13,7 @@ namespace terrane::mongo {
 Task AskProxies(Command& command, const v1::ProxyQuestion& question, bool all_proxies, v1::ProxyAnswers* answers) {
   proxy::Questions& questions = *command.shared.proxy.questions;
   TERRANE_CO_RETURN_IF_ERROR(
-      co_await UntilDone([&](const frames::Done& done) { questions.Ask(question, all_proxies, answers, done); }));
+      co_await CallbackOnLoop([&](const frames::Done& done) { questions.Ask(question, all_proxies, answers, done); }));
   answers->mutable_answers(0)->set_endpoint(ReportedHost(command.shared));
   co_return absl::OkStatus();
 }

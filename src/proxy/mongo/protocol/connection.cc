@@ -198,7 +198,7 @@ class Connection final : public frames::Loop::Watcher,
   Task Compute(size_t bytes, const std::function<absl::Status()>& work) {
     if (bytes <= kBytesCompressedOnLoop || !server_.BeginRequest()) co_return work();
     awaits_worker_ = true;
-    const absl::Status status = co_await UntilDone([&](const frames::Done& done) {
+    const absl::Status status = co_await CallbackOnLoop([&](const frames::Done& done) {
       if (!shared_.workers.Post([&work, done] { done(work()); })) done(work());
     });
     awaits_worker_ = false;

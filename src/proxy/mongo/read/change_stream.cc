@@ -138,7 +138,7 @@ Task ReadChangeBatch(Command& command, int64_t batch_size, v1::ReadChangesReques
   TERRANE_CO_RETURN_IF_ERROR(
       command.Require(access::Need::On(request->scope(), access::action::kFind | access::action::kChangeStream)));
   request->set_limit(static_cast<int32_t>(std::clamp<int64_t>(batch_size, 1, INT32_MAX)));
-  const absl::Status status = co_await UntilDone(
+  const absl::Status status = co_await CallbackOnLoop(
       [&](frames::Done done) { command.shared.proxy.changes->Read(command.call(), request, page, std::move(done)); });
   if (!status.ok()) co_return WithCodeOfStream(status);
   if (batch_size == 0 && !page->events().empty()) {

@@ -124,7 +124,7 @@ Task AwaitPage(Command& command, Cursor* cursor) {
   }
   command.awaited = cursor->results;
   const absl::Status status =
-      co_await UntilDone([&](frames::Done done) { cursor->results->WhenMore(std::move(done)); });
+      co_await CallbackOnLoop([&](frames::Done done) { cursor->results->WhenMore(std::move(done)); });
   command.awaited.reset();
   if (cursor->time_left) {
     command.shared.timer.Cancel(alarm);

@@ -62,7 +62,7 @@ class Tail {
   static constexpr size_t kBytesOfElement = 10;
 
   Task ReadPage(Command& command, proxy::FoundPage* page) const {
-    co_return co_await UntilDone([&](const frames::Done& done) {
+    co_return co_await CallbackOnLoop([&](const frames::Done& done) {
       const auto take = [page, done](const absl::Status& status, proxy::FoundPage& all) {
         *page = std::move(all);
         done(status);
@@ -150,7 +150,7 @@ Task AnswerWithMoreOfTail(Command& command, int64_t id, Tail* tail, int64_t batc
   Documents batch;
   absl::Status status = co_await tail->Fill(command, batch_size, &batch);
   while (status.ok() && batch.empty() && tail->awaits() && !command.cancelled() && Clock::System()->Now() < until) {
-    status = co_await UntilDone([&](const frames::Done& done) {
+    status = co_await CallbackOnLoop([&](const frames::Done& done) {
       command.shared.timer.After(kBetweenLooks, [done] { done(absl::OkStatus()); });
     });
     status = co_await tail->Fill(command, batch_size, &batch);

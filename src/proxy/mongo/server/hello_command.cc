@@ -46,7 +46,7 @@ Task AwaitOtherTopology(Command& command, int64_t counter, int64_t most_ms) {
   const int32_t connection = command.peer.id;
   command.only_reads = true;
   Timer::Id alarm = 0;
-  const absl::Status status = co_await UntilDone([&](frames::Done done) {
+  const absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
     shared.topology.Await(connection, counter, std::move(done));
     alarm = shared.timer.After(std::chrono::milliseconds(std::clamp<int64_t>(most_ms, 1, INT32_MAX)),
                                [&shared, connection] { shared.topology.Wake(connection); });

@@ -30,12 +30,12 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
                                          : found.status();
   proxy::Transaction& transaction = **found;
   absl::Status status =
-      co_await UntilDone([&](frames::Done done) { transaction.BeginStatement(std::nullopt, std::move(done)); });
+      co_await CallbackOnLoop([&](frames::Done done) { transaction.BeginStatement(std::nullopt, std::move(done)); });
   if (!status.ok()) co_return WithCommittedCode(status);
   command.Join(*found);
   status = co_await statement();
   if (status.ok() && transaction.time() == 0)
-    status = co_await UntilDone([&](frames::Done done) { transaction.SettleTime(std::move(done)); });
+    status = co_await CallbackOnLoop([&](frames::Done done) { transaction.SettleTime(std::move(done)); });
   // The client has not got the recovery token, so it could not ask another proxy for the outcome of a commit.
   if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
   status = transaction.EndStatement(status);
@@ -59,7 +59,7 @@ Task CommitTransaction(Command& command) {
         v1::ErrorDetail::OUTCOME_FORGOTTEN);
   }
   TERRANE_CO_RETURN_IF_ERROR(co_await ListCreatedCollections(command));
-  const absl::Status status = co_await UntilDone([&](frames::Done done) {
+  const absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
     command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
   });
   command.shared.cursors.KillOfTransaction(command.session);
@@ -70,7 +70,7 @@ Task AbortTransaction(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
   const absl::Status listed = co_await ListCreatedCollections(command);
   listed.IgnoreError();  // then they are listed later
-  const absl::Status status = co_await UntilDone(
+  const absl::Status status = co_await CallbackOnLoop(
       [&](frames::Done done) { command.shared.proxy.transactions->Abort(*command.transaction_id, std::move(done)); });
   command.shared.cursors.KillOfTransaction(command.session);
   co_return WithCommittedCode(status);
