@@ -51,7 +51,7 @@ absl::Status ClockJudge::Answer(const v1::CompareClocksRequest& request, v1::Com
   HybridClock& hybrid = node_.command_times().clock();
   hybrid.RunAheadWith(WallTime(request.runs_ahead_at_ms()));
 
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const MonotonicTime now = node_.clock()->Now();
   if (!poll_ || term_ < leader.term) {
     term_ = leader.term;

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <cstdint>
-#include <mutex>
 #include <optional>
 
 #include "absl/status/status.h"
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "common/runtime/clock_poll.h"
 #include "terrane/v1/metadata.pb.h"
 
@@ -28,12 +28,12 @@ class ClockJudge {
   ClockPoll::Electorate CountElectorate() const;
 
   Node& node_;
-  std::mutex mutex_;
-  Term term_;
-  uint64_t poll_id_ = 0;
-  std::optional<ClockPoll> poll_;
-  ClockVerdict verdict_;
-  MonotonicTime next_count_{0};
+  Mutex mutex_;
+  Term term_ ABSL_GUARDED_BY(mutex_);
+  uint64_t poll_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<ClockPoll> poll_ ABSL_GUARDED_BY(mutex_);
+  ClockVerdict verdict_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_count_ ABSL_GUARDED_BY(mutex_){0};
 };
 
 }  // namespace terrane::metadata

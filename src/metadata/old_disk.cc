@@ -43,13 +43,13 @@ OldDiskCheck::OldDiskCheck(Node* node, rpc::ChannelPool* pool, std::function<voi
     : node_(*node), pool_(pool), on_old_(std::move(on_old)), thread_([this] { Run(); }) {}
 
 void OldDiskCheck::StartLeading() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   leading_ = true;
   wake_.notify_all();
 }
 
 std::string OldDiskCheck::Missing(const std::string& except) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (!asked_) return "the check has just begun";
   std::set<std::string> missing = missing_;
   missing.erase(except);
@@ -57,15 +57,16 @@ std::string OldDiskCheck::Missing(const std::string& except) const {
 }
 
 absl::Status OldDiskCheck::AwaitFirstRound(MonotonicTime deadline) const {
-  std::unique_lock lock(mutex_);
-  wake_.wait_for(lock, deadline - Clock::System()->Now(), [this] { return stopping_ || first_round_passed_; });
+  MutexLock lock(mutex_);
+  wake_.wait_for(lock, deadline - Clock::System()->Now(),
+                 [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_ || first_round_passed_; });
   if (first_round_passed_) return absl::OkStatus();
   return Unavailable("the metadata leader still asks the shards whether its disk is an old copy");
 }
 
 void OldDiskCheck::Stop() {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     stopping_ = true;
     wake_.notify_all();
   }
@@ -73,14 +74,14 @@ void OldDiskCheck::Stop() {
 }
 
 void OldDiskCheck::Run() {
-  std::unique_lock lock(mutex_);
-  wake_.wait(lock, [this] { return stopping_ || leading_; });
+  MutexLock lock(mutex_);
+  wake_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_ || leading_; });
   while (!stopping_) {
     lock.unlock();
     const bool done = Ask();
     lock.lock();
     if (done) return;
-    wake_.wait_for(lock, kBetweenQuestions, [this] { return stopping_; });
+    wake_.wait_for(lock, kBetweenQuestions, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
   }
 }
 
@@ -95,12 +96,13 @@ bool OldDiskCheck::Ask() {
     });
   }
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!std::exchange(asked_, true)) {
       for (const v1::Shard& shard : shards) missing_.insert(shard.name());
     }
     if (!alone) missing_.clear();
-    std::erase_if(shards, [this](const v1::Shard& shard) { return !missing_.contains(shard.name()); });
+    std::erase_if(shards, [this](const v1::Shard& shard)
+                              ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !missing_.contains(shard.name()); });
   }
   for (const v1::Shard& shard : shards) {
     bool confirmed = false;
@@ -117,10 +119,10 @@ bool OldDiskCheck::Ask() {
       confirmed = confirmed || answer.report->leader() || shard.replicas_size() == 1;
     }
     if (!confirmed) continue;
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     missing_.erase(shard.name());
   }
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   first_round_passed_ = true;
   wake_.notify_all();
   return missing_.empty();

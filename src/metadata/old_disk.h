@@ -6,15 +6,14 @@
 // have moved away since.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <set>
 #include <string>
 #include <thread>
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "metadata/state/state.h"
 #include "net/rpc/channel.h"
 #include "terrane/v1/shard.pb.h"
@@ -51,13 +50,13 @@ class OldDiskCheck {
   Node& node_;
   rpc::ChannelPool* const pool_;
   const std::function<void(const absl::Status&)> on_old_;
-  mutable std::mutex mutex_;
-  mutable std::condition_variable wake_;
-  bool leading_ = false;
-  bool stopping_ = false;
-  bool first_round_passed_ = false;
-  bool asked_ = false;             // the next values are valid
-  std::set<std::string> missing_;  // shards without an answer
+  mutable Mutex mutex_;
+  mutable ConditionVariable wake_;
+  bool leading_ ABSL_GUARDED_BY(mutex_) = false;
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool first_round_passed_ ABSL_GUARDED_BY(mutex_) = false;
+  bool asked_ ABSL_GUARDED_BY(mutex_) = false;             // the next values are valid
+  std::set<std::string> missing_ ABSL_GUARDED_BY(mutex_);  // shards without an answer
   std::thread thread_;
 };
 

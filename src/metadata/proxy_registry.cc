@@ -22,7 +22,7 @@ std::string HostOfPeer(const std::string& peer) {
 
 void ProxyRegistry::Confirm(const std::string& watcher, uint64_t revision) {
   if (watcher.empty()) return;  // only a ping
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   for (auto& [stream, proxy] : proxies_) {
     if (proxy.watcher == watcher) proxy.revision = std::max(proxy.revision, revision);
   }
@@ -33,14 +33,16 @@ void ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanosecon
   const auto lags = [revision](const auto& entry) {
     return !entry.second.watcher.empty() && entry.second.revision < revision;
   };
-  std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, patience, [&] { return std::none_of(proxies_.begin(), proxies_.end(), lags); });
+  MutexLock lock(mutex_);
+  changed_.wait_for(lock, patience, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return std::none_of(proxies_.begin(), proxies_.end(), lags);
+  });
 }
 
 std::vector<v1::ProxyInfo> ProxyRegistry::List() const {
   std::vector<v1::ProxyInfo> list;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     for (const auto& [stream, proxy] : proxies_) list.push_back(proxy.info);
   }
   std::sort(list.begin(), list.end(), [](const auto& a, const auto& b) { return a.endpoint() < b.endpoint(); });

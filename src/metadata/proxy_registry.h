@@ -2,12 +2,11 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::metadata {
@@ -17,11 +16,11 @@ class ProxyRegistry {
  public:
   // `watcher` and `revision` are those of the proxy's request for routes.
   void Add(const void* stream, v1::ProxyInfo proxy, std::string watcher, uint64_t revision) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     proxies_[stream] = {std::move(proxy), std::move(watcher), revision};
   }
   void Remove(const void* stream) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     proxies_.erase(stream);
     changed_.notify_all();
   }
@@ -37,9 +36,9 @@ class ProxyRegistry {
     std::string watcher;    // empty: an older proxy, which confirms nothing
     uint64_t revision = 0;  // the proxy knows at least this one
   };
-  mutable std::mutex mutex_;
-  std::condition_variable changed_;
-  std::map<const void*, Proxy> proxies_;  // by their stream of routes
+  mutable Mutex mutex_;
+  ConditionVariable changed_;
+  std::map<const void*, Proxy> proxies_ ABSL_GUARDED_BY(mutex_);  // by their stream of routes
 };
 
 // What a proxy says about itself in its request for routes. `peer` is the address from which it is connected, as gRPC

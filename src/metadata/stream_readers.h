@@ -4,9 +4,9 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
-#include <mutex>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 namespace terrane::metadata {
 
@@ -18,7 +18,7 @@ class StreamReaders {
 
   // A stream asks for the changes from this hybrid time on.
   void Note(uint64_t from, MonotonicTime now) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     // Readers that are not older than this one would stop counting earlier.
     oldest_.erase(oldest_.lower_bound(from), oldest_.end());
     Forget(now);
@@ -26,18 +26,19 @@ class StreamReaders {
   }
   // Whether one of them has yet to read the changes at this time.
   bool NeedTime(uint64_t time, MonotonicTime now) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     Forget(now);
     return !oldest_.empty() && oldest_.begin()->first <= time;
   }
 
  private:
-  void Forget(MonotonicTime now) {
+  void Forget(MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     while (!oldest_.empty() && oldest_.begin()->second + kCountsFor < now) oldest_.erase(oldest_.begin());
   }
 
-  std::mutex mutex_;
-  std::map<uint64_t, MonotonicTime> oldest_;  // when each time was asked for; both grow together
+  Mutex mutex_;
+  // When each time was asked for; both grow together.
+  std::map<uint64_t, MonotonicTime> oldest_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

@@ -14,7 +14,7 @@ constexpr size_t kMostNamedDuplicates = 1000;
 
 EntryPasses::Progress EntryPasses::Ask(const std::string& name,
                                        const std::function<std::vector<v1::EntryWork>()>& divide, MonotonicTime now) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto [known, is_new] = passes_.try_emplace(name);
   Pass& pass = known->second;
   if (is_new) {
@@ -27,13 +27,13 @@ EntryPasses::Progress EntryPasses::Ask(const std::string& name,
 }
 
 std::optional<EntryPasses::Progress> EntryPasses::Find(const std::string& name) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto pass = passes_.find(name);
   return pass == passes_.end() ? std::nullopt : std::optional(pass->second.progress);
 }
 
 void EntryPasses::End(const std::string& name) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   passes_.erase(name);
 }
 
@@ -62,7 +62,7 @@ EntryPasses::Step* EntryPasses::Pass::FreeStep(MonotonicTime now) {
 }
 
 v1::EntryWork EntryPasses::Exchange(const v1::EntryReport& report, MonotonicTime now) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(passes_, [now](const auto& pass) { return now - pass.second.asked > kLifeOfUnaskedPass; });
   Pass* next = nullptr;  // they take turns
   for (auto& [name, pass] : passes_) {

@@ -5,12 +5,12 @@
 #include <deque>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {
@@ -56,9 +56,9 @@ class EntryPasses {
     uint64_t last_ticket = 0;
   };
 
-  mutable std::mutex mutex_;
-  std::map<std::string, Pass> passes_;
-  uint64_t tickets_;
+  mutable Mutex mutex_;
+  std::map<std::string, Pass> passes_ ABSL_GUARDED_BY(mutex_);
+  uint64_t tickets_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

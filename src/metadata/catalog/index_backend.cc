@@ -1,12 +1,11 @@
 #include "metadata/catalog/index_backend.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <set>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/logging.h"
@@ -118,16 +117,16 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
   }
 
   std::optional<IndexProgress> Progress(CollectionId collection) const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     const auto found = progress_.find(collection.value());
     return found == progress_.end() ? std::nullopt : std::optional(found->second);
   }
 
   bool AwaitShards(CollectionId collection, uint64_t revision, MonotonicTime deadline) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (told_.try_emplace(collection.value()).second)
       Post([collection](Loop& loop) { loop.Look({collection.value()}); });  // it may be gone already
-    return told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&] {
+    return told_changed_.wait_for(lock, deadline - node_->clock()->Now(), [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       const auto told = told_.find(collection.value());
       return told == told_.end() || told->second >= revision;
     });
@@ -136,14 +135,14 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
  private:
   void Forget() {
     building_.clear();
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     progress_.clear();
   }
 
   void ForgetGone(uint32_t id) {
     done_.erase(id);
     building_.erase(id);
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     progress_.erase(id);
     told_.erase(id);
     told_changed_.notify_all();
@@ -235,7 +234,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
       progress.waiting = building.errors.begin()->second;
       progress.left_ms = 0;
     }
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     progress_[id] = std::move(progress);
     if (!building.asked.empty() || !building.errors.empty()) return;
     told_[id] = building.schema_revision;
@@ -292,7 +291,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     if (UnreadyGlobalIndex(entry.record) != nullptr) return;  // its next stage is a new revision
     done_[id] = building->schema_revision;
     building_.erase(id);
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     progress_.erase(id);
   }
 
@@ -309,10 +308,11 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
   Term term_;
   std::map<uint32_t, Building> building_;
   std::map<uint32_t, uint64_t> done_;  // the revision at which all copies had the indexes
-  mutable std::mutex mutex_;
-  std::map<uint32_t, IndexProgress> progress_;
-  std::map<uint32_t, uint64_t> told_;  // the last revision that all copies know; they may still be building
-  std::condition_variable told_changed_;
+  mutable Mutex mutex_;
+  std::map<uint32_t, IndexProgress> progress_ ABSL_GUARDED_BY(mutex_);
+  // The last revision that all copies know; they may still be building.
+  std::map<uint32_t, uint64_t> told_ ABSL_GUARDED_BY(mutex_);
+  ConditionVariable told_changed_;
   Timer timer_;
   Executor executor_;
 };

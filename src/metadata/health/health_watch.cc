@@ -25,7 +25,7 @@ void HealthWatch::Start() {
   loop_.Start([this] {
     while (loop_.Sleep(std::chrono::seconds(1))) {
       const std::vector<health::Ailment> present = Look();
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       history_.Observe(present, node_.clock()->Now());
     }
   });
@@ -36,7 +36,7 @@ void HealthWatch::Stop() {
 }
 
 void HealthWatch::Report(const std::vector<health::Ailment>& present, v1::StatusResponse* status) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   history_.Report(present, status);
 }
 

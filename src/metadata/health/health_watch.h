@@ -1,11 +1,11 @@
 // Looks at all replicas once a second while this node leads, so that `status` can tell lasting ailments from brief ones.
 #pragma once
 
-#include <mutex>
 #include <vector>
 
 #include "cluster/health/ailments.h"
 #include "cluster/health/replica_views.h"
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 
 namespace terrane::metadata {
@@ -34,8 +34,8 @@ class HealthWatch {
   std::vector<health::Ailment> Look() const;
 
   const Node& node_;
-  mutable std::mutex mutex_;
-  health::AilmentHistory history_;
+  mutable Mutex mutex_;
+  health::AilmentHistory history_ ABSL_GUARDED_BY(mutex_);
   LoopThread loop_;
 };
 

@@ -6,12 +6,12 @@
 #include <condition_variable>
 #include <future>
 #include <map>
-#include <mutex>
 #include <set>
 #include <thread>
 
 #include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_join.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/base/units.h"
 #include "metadata/catalog/collection_frontend.h"
@@ -202,8 +202,9 @@ class ReplicaVerification {
     v1::HashViewRequest request;
     request.set_position(position_);
     request.add_ranges();  // an empty one
-    std::mutex mutex;
-    std::unique_lock lock(mutex);
+    // Guards no field; the wait needs a lock.
+    Mutex mutex;
+    MutexLock lock(mutex);
     std::condition_variable_any stopped;
     while (!stopped.wait_for(lock, stop, kBetweenUsesOfAView, [&] { return stop.stop_requested(); })) {
       for (const ReplicaAnswer& one : replicas)

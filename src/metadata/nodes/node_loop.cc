@@ -41,12 +41,12 @@ void NodeLoop::Poke() {
 }
 
 std::vector<std::string> NodeLoop::Waits() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return waits_;
 }
 
 bool NodeLoop::MayGiveRole(const std::string& id, MonotonicTime since) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return planned_at_ <= since || chosen_.contains(id);
 }
 
@@ -79,7 +79,7 @@ void NodeLoop::Remember(const NodeSurvey& survey, uint64_t configuration, node_p
 NodeSurvey NodeLoop::Look() {
   const Term term = node_.log().Leader().term;
   NodeSurvey survey = SurveyNodes(node_);
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (std::exchange(term_, term) != term) groups_.clear();
   if (paused_at_)
     survey.snapshot.since_pause =
@@ -91,10 +91,10 @@ NodeSurvey NodeLoop::Look() {
 
 std::string NodeLoop::DrainObstacle(const std::string& shard) {
   const MonotonicTime now = node_.clock()->Now();
-  if (std::lock_guard lock(mutex_); now - groups_[shard].drain_checked < kLifeOfADrainCheck)
+  if (MutexLock lock(mutex_); now - groups_[shard].drain_checked < kLifeOfADrainCheck)
     return groups_[shard].drain_obstacle;
   const std::string obstacle(MessageOf(CheckMayDrain(chunks_, shard, now + kLifeOfADrainCheck).status()));
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   groups_[shard].drain_checked = now;
   return groups_[shard].drain_obstacle = obstacle;
 }
@@ -121,7 +121,7 @@ bool NodeLoop::Round() {
   }
   const node_planner::Plan plan = MakePlan(&survey);
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     planned_at_ = began;
     if (plan.paused) paused_at_ = began;
     waits_ = survey.snapshot.settled ? plan.waits : std::vector<std::string>();
@@ -137,7 +137,7 @@ bool NodeLoop::Round() {
             {{"step", step.text}, {"status", done}});
     has_worked = has_worked || done.ok();
     if (loop_.stopping()) return false;
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!step.HasGroup()) continue;
     Memory& memory = groups_[survey.snapshot.groups[step.group].shard];
     const bool moves_leader = step.kind == node_planner::Step::Kind::kMoveLeader;

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 #include "metadata/node_planner/planner.h"
 #include "metadata/nodes/node_survey.h"
@@ -59,21 +59,21 @@ class NodeLoop {
   void Run();
   // Returns whether it has carried out a step.
   bool Round();
-  // REQUIRES: mutex_
-  void Remember(const NodeSurvey& survey, uint64_t configuration, node_planner::Group* group);
+  void Remember(const NodeSurvey& survey, uint64_t configuration, node_planner::Group* group)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::string DrainObstacle(const std::string& shard);
 
   Node& node_;
   Surveyor& chunks_;
   ReplicaFrontend replicas_;
 
-  mutable std::mutex mutex_;
-  Term term_;                             // to which the next values belong
-  std::map<std::string, Memory> groups_;  // by shard; "": the metadata service
-  std::vector<std::string> waits_;
-  std::set<std::string> chosen_;
-  MonotonicTime planned_at_{0};
-  std::optional<MonotonicTime> paused_at_;
+  mutable Mutex mutex_;
+  Term term_ ABSL_GUARDED_BY(mutex_);                             // to which the next values belong
+  std::map<std::string, Memory> groups_ ABSL_GUARDED_BY(mutex_);  // by shard; "": the metadata service
+  std::vector<std::string> waits_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> chosen_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime planned_at_ ABSL_GUARDED_BY(mutex_){0};
+  std::optional<MonotonicTime> paused_at_ ABSL_GUARDED_BY(mutex_);
   LoopThread loop_;
 };
 

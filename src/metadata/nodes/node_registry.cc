@@ -14,7 +14,7 @@ std::chrono::milliseconds WholeMillis(MonotonicTime time) {
 
 NodeRegistry::Answer NodeRegistry::Heard(const std::string& id, const Heartbeat& heartbeat,
                                          std::chrono::seconds long_silence) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const MonotonicTime now = clock_->Now();
   const auto [entry, is_new] = reports_.try_emplace(id, Report{.first_heard = now, .heard = now});
   Report& report = entry->second;
@@ -32,14 +32,14 @@ NodeRegistry::Answer NodeRegistry::Heard(const std::string& id, const Heartbeat&
 }
 
 void NodeRegistry::AllowRestart(const std::string& id) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto report = reports_.find(id);
   if (report != reports_.end() && report->second.wants_restart_since)
     report->second.may_restart_until = clock_->Now() + kLongestRestart;
 }
 
 std::chrono::milliseconds NodeRegistry::Describe(const std::string& id, node_planner::Node* node) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const MonotonicTime now = clock_->Now();
   const auto entry = reports_.find(id);
   if (entry == reports_.end()) {
@@ -58,12 +58,12 @@ std::chrono::milliseconds NodeRegistry::Describe(const std::string& id, node_pla
 }
 
 bool NodeRegistry::Settled() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return clock_->Now() - listening_since_ >= kNodeSilence;
 }
 
 void NodeRegistry::Clear() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   reports_.clear();
   listening_since_ = clock_->Now();
 }

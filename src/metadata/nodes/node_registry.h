@@ -3,11 +3,11 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "metadata/node_planner/snapshot.h"
 
 namespace terrane::metadata {
@@ -52,9 +52,9 @@ class NodeRegistry {
   };
 
   Clock* const clock_;
-  mutable std::mutex mutex_;
-  std::map<std::string, Report> reports_;
-  MonotonicTime listening_since_;
+  mutable Mutex mutex_;
+  std::map<std::string, Report> reports_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime listening_since_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

@@ -1,10 +1,10 @@
 #include "metadata/nodes/nodes_service.h"
 
 #include <algorithm>
-#include <mutex>
 #include <thread>
 
 #include "absl/strings/str_join.h"
+#include "common/base/mutex.h"
 #include "common/base/plural.h"
 #include "common/base/status.h"
 #include "common/base/units.h"
@@ -112,7 +112,7 @@ class NodesService final : public v1::Nodes::CallbackService {
 
   absl::Status RetireNodes(const v1::RetireNodesRequest& request, MonotonicTime deadline, v1::NodePlan* response) {
     if (request.nodes().empty()) return InvalidArgument("nodes: name at least one");
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     NodeSurvey survey = loop_.Look();
     std::vector<std::string> ids;
     std::vector<uint64_t> numbers;
@@ -181,7 +181,7 @@ class NodesService final : public v1::Nodes::CallbackService {
     NodeSurvey survey = SurveyNodes(node_);
     TERRANE_ASSIGN_OR_RETURN(node_planner::NodeList nodes, Find(survey, request));
     if (!request.end()) AwaitNewReports(survey, nodes, deadline);
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     survey = SurveyNodes(node_);
     TERRANE_ASSIGN_OR_RETURN(nodes, Find(survey, request));
     *response->mutable_node() = survey.infos[nodes.front()];
@@ -214,7 +214,8 @@ class NodesService final : public v1::Nodes::CallbackService {
   Node& node_;
   NodeLoop& loop_;
   Executor* const executor_;
-  std::mutex mutex_;  // from a check to its commit, so that two operators do not both count on the other's node
+  // Guards no field. It is held from a check to its commit, so that two operators do not both count on the other's node.
+  Mutex mutex_;
 };
 
 }  // namespace

@@ -75,7 +75,7 @@ void BalancerLoop::Poke() {
 }
 
 std::vector<std::string> BalancerLoop::Warnings() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return warnings_;
 }
 
@@ -94,7 +94,7 @@ void BalancerLoop::Run() {
 bool BalancerLoop::Round() {
   std::vector<std::string> warnings;
   const absl::Cleanup publish = [&] {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     warnings_ = std::move(warnings);
   };
   if (!node_.CheckLeader().ok()) return false;
@@ -269,7 +269,7 @@ void BalancerLoop::BeginSpread(const Survey& survey, const Step& step) {
 }
 
 void BalancerLoop::BeginSplit(const Survey& survey, const Step& step) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const balancer::Chunk& seen = survey.snapshot.chunks[step.chunk];
   if (splitting_.size() >= kSplitsAtOnce || splitting_.contains(survey.snapshot.shards[seen.shard].name)) return;
   const absl::StatusOr<v1::Chunk> chunk = Unchanged(survey, step.chunk);
@@ -287,7 +287,7 @@ void BalancerLoop::BeginSplit(const Survey& survey, const Step& step) {
         (absl::IsFailedPrecondition(split) && rpc::ReasonOf(split) != v1::ErrorDetail::MIGRATION_CONFLICT);
     if (lasts && !WaitsForGlobalIndexes(CollectionToPlace(node_, request.collection()).value_or(v1::Collection())))
       surveyor_.NoteIndivisible({chunk.collection_id(), chunk.range().min()});
-    std::lock_guard done(mutex_);
+    MutexLock done(mutex_);
     splitting_.erase(chunk.shard());
     if (split.ok()) loop_.Poke();
   });

@@ -3,12 +3,12 @@
 #pragma once
 
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/loop_thread.h"
 #include "metadata/placement/survey.h"
@@ -68,9 +68,9 @@ class BalancerLoop {
   MonotonicTime settled_at_{0};
   MonotonicTime next_fold_look_{0};
 
-  mutable std::mutex mutex_;
-  std::set<std::string> splitting_;  // shards; each does one split at a time
-  std::vector<std::string> warnings_;
+  mutable Mutex mutex_;
+  std::set<std::string> splitting_ ABSL_GUARDED_BY(mutex_);  // shards; each does one split at a time
+  std::vector<std::string> warnings_ ABSL_GUARDED_BY(mutex_);
   Executor splitters_;
   LoopThread loop_;
 };

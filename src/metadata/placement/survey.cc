@@ -117,7 +117,8 @@ class Surveyor::Reader {
   }
 
   // Continues with the chunk at `from`, and sets it to the next one. Returns whether there is more.
-  bool ReadSlice(const State& state, uint32_t collection, std::string* from) {
+  bool ReadSlice(const State& state, uint32_t collection, std::string* from)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     const auto* const entry = state.FindCollection(CollectionId(survey_.collections[collection].id()));
     if (entry == nullptr) return false;
     auto chunk = entry->chunks.lower_bound(*from);
@@ -128,7 +129,7 @@ class Surveyor::Reader {
     return true;
   }
 
-  void Finish() {
+  void Finish() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     Node& node = surveyor_.node_;
     std::vector<int64_t> bytes(snapshot_.shards.size());
     for (const balancer::Chunk& chunk : snapshot_.chunks) bytes[chunk.shard] += chunk.bytes;
@@ -182,7 +183,7 @@ class Surveyor::Reader {
     }
   }
 
-  void WatchLoads() {
+  void WatchLoads() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     const MonotonicTime now = surveyor_.node_.clock()->Now();
     auto earlier = std::exchange(surveyor_.busy_since_, {});
     for (const balancer::Chunk& chunk : snapshot_.chunks) {
@@ -195,7 +196,7 @@ class Surveyor::Reader {
     }
   }
 
-  void WatchGrowth() {
+  void WatchGrowth() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     auto earlier = std::exchange(surveyor_.growth_, {});
     int64_t bytes = 0;
     bool is_measured = true;
@@ -226,7 +227,8 @@ class Surveyor::Reader {
     return number->second;
   }
 
-  void AddChunk(const State& state, uint32_t collection, const v1::Chunk& record) {
+  void AddChunk(const State& state, uint32_t collection, const v1::Chunk& record)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     const auto index = static_cast<balancer::ChunkIndex>(snapshot_.chunks.size());
     const ChunkFrontend::ChunkName name(record.collection_id(), record.range().min());
     const std::chrono::milliseconds since_move = survey_.wall - WallTime(record.moved_ms());
@@ -260,7 +262,7 @@ class Surveyor::Reader {
   }
 
   void AddFigures(const std::vector<const v1::ChunkMeasure*>& parts, const ChunkFrontend::ChunkName& name,
-                  balancer::ChunkIndex index, balancer::Chunk* chunk) {
+                  balancer::ChunkIndex index, balancer::Chunk* chunk) ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
     const v1::ChunkMeasure* hottest = nullptr;
     for (const v1::ChunkMeasure* const part : parts) {
       chunk->bytes += part->bytes();
@@ -318,21 +320,24 @@ absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {
   survey.policy = PolicyOf(node_);
   survey.queries_of = queries_of_;
   survey.wall = node_.clock()->Wall();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::erase_if(indivisible_until_, [&](const auto& entry) { return entry.second < node_.clock()->Now(); });
   Reader reader(this, &measures, &survey);
   node_.Read([&](const State& state) { reader.ReadShards(state); });
   for (uint32_t collection = 0; collection < survey.collections.size(); ++collection) {
     std::string from;
-    while (node_.Read([&](const State& state) { return reader.ReadSlice(state, collection, &from); }))
-      std::this_thread::yield();
+    const auto read_slice = [&](const State& state) {
+      mutex_.AssumeHeld();
+      return reader.ReadSlice(state, collection, &from);
+    };
+    while (node_.Read(read_slice)) std::this_thread::yield();
   }
   reader.Finish();
   return survey;
 }
 
 void Surveyor::NoteIndivisible(const ChunkFrontend::ChunkName& chunk) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   indivisible_until_[chunk] = node_.clock()->Now() + kStaysIndivisible;
 }
 

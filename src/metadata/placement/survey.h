@@ -3,7 +3,6 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 #include <utility>
@@ -12,6 +11,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/workload/key_advice.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "metadata/balancer/growth_watch.h"
 #include "metadata/balancer/planner.h"
 #include "metadata/placement/chunk_frontend.h"
@@ -71,12 +71,12 @@ class Surveyor {
   Node& node_;
   const ChunkFrontend& chunks_;
   const QueriesOfCollection queries_of_;
-  std::mutex mutex_;
+  Mutex mutex_;
   // The last known loads. A chunk keeps its load after a move, until its new shard has measured it.
-  std::map<ChunkFrontend::ChunkName, float> loads_;
-  std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_;
-  std::map<uint32_t, MonotonicTime> busy_since_;      // by id of an unsharded collection
-  std::map<uint32_t, balancer::GrowthWatch> growth_;  // by id of a spread one
+  std::map<ChunkFrontend::ChunkName, float> loads_ ABSL_GUARDED_BY(mutex_);
+  std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint32_t, MonotonicTime> busy_since_ ABSL_GUARDED_BY(mutex_);      // by id of an unsharded collection
+  std::map<uint32_t, balancer::GrowthWatch> growth_ ABSL_GUARDED_BY(mutex_);  // by id of a spread one
 };
 
 }  // namespace terrane::metadata

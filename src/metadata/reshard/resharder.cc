@@ -30,7 +30,7 @@ struct Resharder::Pause {
 };
 
 void Resharder::Lead(std::optional<Term> term) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   term_ = term;
   waiting_.clear();
   loop_.Poke();
@@ -41,7 +41,7 @@ void Resharder::Changed() {
 }
 
 std::string Resharder::Waiting(uint64_t id) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return id == waiting_id_ ? waiting_ : "";
 }
 
@@ -52,7 +52,7 @@ void Resharder::Stop() {
 void Resharder::Run() {
   for (Pause pause{kWithoutResharding};
        pause.ends_with_change ? loop_.Pause(pause.length) : loop_.Sleep(pause.length);) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const std::optional<Term> term = term_;
     lock.unlock();
     pause = term ? RunSteps(*term) : Pause{kWithoutResharding};
@@ -70,14 +70,14 @@ Resharder::Pause Resharder::RunSteps(Term term) {
   Pause pause{collections.empty() ? kWithoutResharding : kBetweenLooksAtOldDocuments};
   for (const uint32_t collection : collections) {
     ReshardCalls calls(&node_, term, &memory_, [this, term] {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       return loop_.stopping() || term_ != term;
     });
     const ReshardOutcome outcome = RunReshardStage(&calls, CollectionId(collection));
     if (outcome.id == 0) continue;
     const std::string waiting(MessageOf(outcome.status));
     pause = {outcome.status.ok() ? std::chrono::milliseconds(0) : kAfterFailedReshardStep, /*ends_with_change=*/false};
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!waiting.empty() && waiting_.empty()) LogInfo("resharding", "waits", {{"id", outcome.id}, {"why", waiting}});
     waiting_id_ = outcome.id;
     waiting_ = waiting;

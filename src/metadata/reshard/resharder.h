@@ -2,11 +2,11 @@
 // record, so a new leader continues where the last one was.
 #pragma once
 
-#include <mutex>
 #include <optional>
 #include <string>
 
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 
 namespace terrane::metadata {
@@ -39,10 +39,10 @@ class Resharder {
   Pause RunSteps(Term term);
 
   Node& node_;
-  mutable std::mutex mutex_;
-  std::optional<Term> term_;
-  uint64_t waiting_id_ = 0;
-  std::string waiting_;
+  mutable Mutex mutex_;
+  std::optional<Term> term_ ABSL_GUARDED_BY(mutex_);
+  uint64_t waiting_id_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string waiting_ ABSL_GUARDED_BY(mutex_);
   ReshardMemory memory_;  // only the thread uses it
   LoopThread loop_;
 };

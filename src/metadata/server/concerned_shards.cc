@@ -8,7 +8,7 @@
 namespace terrane::metadata {
 
 void ConcernedShards::KeepIn(const State& state, v1::ChangeSourcesResponse* sources) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(revision_, state.revision()) != state.revision()) by_collection_.clear();
   std::set<std::string_view> concerned;
   for (const v1::ChangeSourcesResponse::Name& name : sources->names()) {

@@ -3,10 +3,10 @@
 
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "metadata/state/state.h"
 #include "terrane/v1/changes.pb.h"
 
@@ -19,11 +19,11 @@ class ConcernedShards {
   void KeepIn(const State& state, v1::ChangeSourcesResponse* sources);
 
  private:
-  const std::set<std::string>& Of(const State& state, uint32_t collection);
+  const std::set<std::string>& Of(const State& state, uint32_t collection) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  std::mutex mutex_;
-  Revision revision_;
-  std::map<uint32_t, std::set<std::string>> by_collection_;
+  Mutex mutex_;
+  Revision revision_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint32_t, std::set<std::string>> by_collection_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

@@ -3,12 +3,11 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "terrane/v1/proxy_questions.pb.h"
 
@@ -35,18 +34,17 @@ class QuestionRelay {
     bool is_silent = false;
   };
   struct Round {
-    std::map<uint64_t, std::string> missing;  // names and endpoints
-    v1::ProxyAnswers answers;
-    size_t bytes = 0;
+    std::map<uint64_t, std::string> missing ABSL_GUARDED_BY(&QuestionRelay::mutex_);  // names and endpoints
+    v1::ProxyAnswers answers ABSL_GUARDED_BY(&QuestionRelay::mutex_);
+    size_t bytes ABSL_GUARDED_BY(&QuestionRelay::mutex_) = 0;
   };
-  // REQUIRES: mutex_
-  bool AwaitsAny(const Round& round) const;
+  bool AwaitsAny(const Round& round) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::map<uint64_t, Proxy> proxies_;
-  std::map<uint64_t, Round*> rounds_;
-  uint64_t last_id_ = Random::SystemSeed();  // an answer may be meant for an earlier leader
+  Mutex mutex_;
+  ConditionVariable changed_;
+  std::map<uint64_t, Proxy> proxies_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint64_t, Round*> rounds_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_id_ ABSL_GUARDED_BY(mutex_) = Random::SystemSeed();  // an answer may be meant for an earlier leader
 };
 
 }  // namespace terrane::metadata

@@ -1,12 +1,12 @@
 #include "metadata/server/workload_service.h"
 
 #include <functional>
-#include <mutex>
 #include <optional>
 
 #include "cluster/workload/blocks.h"
 #include "cluster/workload/listing.h"
 #include "cluster/workload/reports.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
@@ -35,7 +35,7 @@ class TallyOfLeader {
   absl::Status With(const Use& use) {
     TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
     const Term term = node_.log().Leader().term;
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!tally_ || term != term_) tally_.emplace(node_.clock()->Wall());
     term_ = term;
     return use(*tally_);
@@ -46,9 +46,9 @@ class TallyOfLeader {
  private:
   Node& node_;
   Executor* const executor_;
-  std::mutex mutex_;
-  Term term_;
-  std::optional<ClusterTally> tally_;
+  Mutex mutex_;
+  Term term_ ABSL_GUARDED_BY(mutex_);
+  std::optional<ClusterTally> tally_ ABSL_GUARDED_BY(mutex_);
 };
 
 class ReportsRpc final : public v1::WorkloadReports::CallbackService {

@@ -1,12 +1,11 @@
 // Gives commands their hybrid times, so that change streams can put drops and renames between the changes of shards.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
-#include <mutex>
 #include <set>
 
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 
 namespace terrane::metadata {
 
@@ -18,11 +17,11 @@ class CommandTimes {
 
   // The time of a command that is proposed now. Call End when its outcome is there.
   uint64_t Begin() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return *proposed_.insert(clock_.Next()).first;
   }
   void End(uint64_t time) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     proposed_.erase(time);
     ended_.notify_all();
   }
@@ -30,16 +29,18 @@ class CommandTimes {
   // Gives all later commands later times, and waits for those up to `time`. False: some have not ended within `limit`.
   // The clock must have accepted the time.
   bool AwaitUpTo(uint64_t time, std::chrono::nanoseconds limit) {
-    std::unique_lock lock(mutex_);
-    return ended_.wait_for(lock, limit, [&] { return proposed_.empty() || *proposed_.begin() > time; });
+    MutexLock lock(mutex_);
+    return ended_.wait_for(lock, limit, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+      return proposed_.empty() || *proposed_.begin() > time;
+    });
   }
   HybridClock& clock() { return clock_; }
 
  private:
   HybridClock& clock_;
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  std::set<uint64_t> proposed_;
+  Mutex mutex_;
+  ConditionVariable ended_;
+  std::set<uint64_t> proposed_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

@@ -19,7 +19,7 @@ void RecentCommands::Note(const State& state, const Applied& applied, uint64_t t
   if (!names.empty()) time = std::max(time, names.back().hybrid_time());
   if (!state.schema_changes().empty()) time = std::max(time, state.schema_changes().back().hybrid_time());
 
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const uint32_t id : collections) {
     if (const State::CollectionEntry* const entry = state.FindCollection(CollectionId(id)))
       Add(entry->record.name(), time);
@@ -38,12 +38,12 @@ void RecentCommands::Add(std::string_view name, uint64_t time) {
 }
 
 void RecentCommands::Forget() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   unknown_until_.reset();
 }
 
 void RecentCommands::AssumeBefore(HybridClock& clock) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!unknown_until_) unknown_until_ = HybridSpan(clock.Wall() + HybridClock::kMaxAhead);
 }
 
@@ -52,21 +52,21 @@ uint64_t RecentCommands::Latest() const {
 }
 
 void RecentCommands::Publish() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const Polls::Ended ended = polls_.Take([latest = Latest()](uint64_t time) { return time < latest; });
   lock.unlock();
   Polls::Answer(ended);
 }
 
 std::vector<RecentCommands::Change> RecentCommands::After(uint64_t time) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!unknown_until_) return {{time + 1, ""}};
   if (time < *unknown_until_) return {{Latest(), ""}};
   return {std::ranges::upper_bound(changes_, time, {}, &Change::time), changes_.end()};
 }
 
 bool RecentCommands::Concern(std::string_view scope, uint64_t from) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return from <= unknown_until_.value_or(UINT64_MAX) ||
          std::any_of(std::ranges::lower_bound(changes_, from, {}, &Change::time), changes_.end(),
                      [scope](const Change& change) { return change.name.empty() || IsInScope(change.name, scope); });
@@ -74,7 +74,7 @@ bool RecentCommands::Concern(std::string_view scope, uint64_t from) const {
 
 void RecentCommands::Await(uint64_t caller, uint64_t time, std::function<bool()> cancelled,
                            std::function<void()> then) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   Polls::Poll poll{time, std::move(cancelled), std::move(then)};
   const Polls::Ended ended = Latest() <= time ? polls_.Add(caller, std::move(poll)) : Polls::Ended{std::move(poll)};
   lock.unlock();
@@ -82,14 +82,14 @@ void RecentCommands::Await(uint64_t caller, uint64_t time, std::function<bool()>
 }
 
 void RecentCommands::Stop() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const Polls::Ended ended = polls_.Stop();
   lock.unlock();
   Polls::Answer(ended);
 }
 
 bool RecentCommands::stopped() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return polls_.stopped();
 }
 

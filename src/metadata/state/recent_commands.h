@@ -4,13 +4,13 @@
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "common/runtime/long_polls.h"
 #include "metadata/state/state.h"
 
@@ -44,14 +44,14 @@ class RecentCommands {
 
  private:
   using Polls = LongPolls<uint64_t>;
-  void Add(std::string_view name, uint64_t time);
-  uint64_t Latest() const;
+  void Add(std::string_view name, uint64_t time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  uint64_t Latest() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  mutable std::mutex mutex_;
-  std::deque<Change> changes_;                // their times do not decrease
-  std::optional<uint64_t> unknown_until_{0};  // nullopt: until AssumeBefore
-  uint64_t last_name_change_ = 0;
-  Polls polls_;
+  mutable Mutex mutex_;
+  std::deque<Change> changes_ ABSL_GUARDED_BY(mutex_);                // their times do not decrease
+  std::optional<uint64_t> unknown_until_ ABSL_GUARDED_BY(mutex_){0};  // nullopt: until AssumeBefore
+  uint64_t last_name_change_ ABSL_GUARDED_BY(mutex_) = 0;
+  Polls polls_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::metadata

@@ -5,9 +5,9 @@
 
 #include <algorithm>
 #include <condition_variable>
-#include <mutex>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/runtime/logging.h"
 #include "metadata/state/snapshot_file.h"
 
@@ -31,8 +31,8 @@ std::jthread CheckSnapshotInBackground(const std::filesystem::path& directory, s
   return std::jthread(
       [path = directory / kSnapshotFileName, rewrite = std::move(rewrite), interval](const std::stop_token& stop) {
         constexpr int64_t kBytesPerMillisecond = 100;
-        std::mutex mutex;
-        std::unique_lock lock(mutex);
+        Mutex mutex;  // Guards no field; the wait needs a lock.
+        MutexLock lock(mutex);
         std::condition_variable_any stopped;
         std::chrono::milliseconds rest = interval;
         bool existed = false;  // a young log needs no snapshot
