@@ -4,11 +4,11 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/frames/loop.h"
 #include "net/frames/methods.h"
@@ -38,7 +38,7 @@ class ReadingShard final : public v1::ShardDocuments::CallbackService {
         [this](const frames::Call&, const v1::ShardCountRequest*, v1::ShardCountResponse* response, frames::Done done) {
           response->set_done(true);
           {
-            std::lock_guard lock(mutex_);
+            MutexLock lock(mutex_);
             ++counted_in_frames_;
           }
           done(absl::OkStatus());
@@ -67,13 +67,13 @@ class ReadingShard final : public v1::ShardDocuments::CallbackService {
 
   // Requests for documents whose key contains `text` are not answered before Release.
   void Hold(std::string text) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     held_text_ = std::move(text);
   }
   void Release() {
     std::vector<std::function<void()>> held;
     {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       held_text_.clear();
       held.swap(held_);
     }
@@ -82,12 +82,12 @@ class ReadingShard final : public v1::ShardDocuments::CallbackService {
 
   // Of the document with this key.
   Counts CountsOf(const std::string& key) const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     const auto found = counts_.find(key);
     return found == counts_.end() ? Counts() : found->second;
   }
   int counted_in_frames() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return counted_in_frames_;
   }
   const std::string& address() const { return server_->address(); }
@@ -103,7 +103,7 @@ class ReadingShard final : public v1::ShardDocuments::CallbackService {
       done(absl::OkStatus());
     };
     {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       ++(counts_[key].*way);
       if (!held_text_.empty() && key.find(held_text_) != std::string::npos) {
         held_.emplace_back(answer);
@@ -114,11 +114,11 @@ class ReadingShard final : public v1::ShardDocuments::CallbackService {
   }
 
   const std::map<std::string, std::string> documents_;
-  mutable std::mutex mutex_;
-  std::map<std::string, Counts> counts_;
-  int counted_in_frames_ = 0;
-  std::string held_text_;
-  std::vector<std::function<void()>> held_;
+  mutable Mutex mutex_;
+  std::map<std::string, Counts> counts_ ABSL_GUARDED_BY(mutex_);
+  int counted_in_frames_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string held_text_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::function<void()>> held_ ABSL_GUARDED_BY(mutex_);
   frames::Methods methods_;
   frames::Loops loops_{"shard", 2};
   std::unique_ptr<rpc::Server> server_;

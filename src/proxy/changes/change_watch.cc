@@ -38,7 +38,7 @@ ChangeWatch::ChangeWatch(rpc::LeaderClient* metadata, ShardLinks* links, HybridC
 void ChangeWatch::Locked(const std::function<void(Actions*)>& step) {
   Actions actions;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     quiet_.ForgetUnused(Clock::System()->Now());
     step(&actions);
   }
@@ -47,7 +47,7 @@ void ChangeWatch::Locked(const std::function<void(Actions*)>& step) {
 
 void ChangeWatch::NoteQuiet(const std::string& scope, const v1::ChangeSourcesResponse& sources, uint64_t since,
                             uint64_t until) {
-  Locked([&](Actions* actions) {
+  Locked([&](Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!quiet_.Add(scope, sources, since, until, Clock::System()->Now())) return;
     for (const std::string& shard : sources.shards()) sources_[shard].waiting = nullptr;
     EndWaits(scope, until, actions);  // they stand in an earlier span
@@ -57,7 +57,7 @@ void ChangeWatch::NoteQuiet(const std::string& scope, const v1::ChangeSourcesRes
 bool ChangeWatch::Await(const std::string& scope, uint64_t from, std::chrono::nanoseconds limit,
                         std::function<void(News)> then) {
   uint64_t id = 0;
-  Locked([&](Actions* actions) {
+  Locked([&](Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const QuietScopes::Span* const span = interrupted_ ? nullptr : quiet_.Find(scope, from, Clock::System()->Now());
     if (span == nullptr) return;
     for (const auto& [source, closed] : span->closed) {
@@ -69,7 +69,7 @@ bool ChangeWatch::Await(const std::string& scope, uint64_t from, std::chrono::na
   });
   if (id == 0) return false;
   timer_.After(limit, [this, scope, id] {
-    Locked([&](Actions* actions) {
+    Locked([&](Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
       const auto all = waiters_.find(scope);
       if (all == waiters_.end() || !all->second.contains(id)) return;
       Waiter& waiter = all->second[id];
@@ -134,8 +134,8 @@ std::shared_ptr<ChangeWatch::Call> ChangeWatch::Ask(const std::string& source, u
 void ChangeWatch::Send(const std::shared_ptr<Call>& call) {
   // The call must be gone when Stop returns, because gRPC's threads cannot destroy the last channel.
   const auto ended = [this, held = std::weak_ptr(call)](const absl::Status& status) {
-    Locked([&](Actions* actions) { TakeAnswer(held.lock(), status, actions); });
-    const std::lock_guard lock(mutex_);
+    Locked([&](Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { TakeAnswer(held.lock(), status, actions); });
+    const MutexLock lock(mutex_);
     calls_.erase(held.lock());
     call_ended_.notify_all();
   };
@@ -169,7 +169,7 @@ void ChangeWatch::TakeAnswer(const std::shared_ptr<Call>& call, const absl::Stat
 }
 
 void ChangeWatch::Interrupt() {
-  Locked([this](Actions* actions) {
+  Locked([this](Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     interrupted_ = true;
     while (!waiters_.empty()) EndWaits(std::string(waiters_.begin()->first), 0, actions);
     for (const std::shared_ptr<Call>& call : calls_) actions->emplace_back([call] { call->context.TryCancel(); });
@@ -178,8 +178,8 @@ void ChangeWatch::Interrupt() {
 
 void ChangeWatch::Stop() {
   Interrupt();
-  std::unique_lock lock(mutex_);
-  call_ended_.wait(lock, [this] { return calls_.empty(); });
+  MutexLock lock(mutex_);
+  call_ended_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return calls_.empty(); });
   sources_.clear();
 }
 

@@ -5,17 +5,16 @@
 //   time. That serves all streams that were waiting by then.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "common/runtime/timer.h"
 #include "proxy/changes/quiet_scopes.h"
 
@@ -69,13 +68,15 @@ class ChangeWatch {
   void Locked(const std::function<void(Actions*)>& step);
   std::string LeaderOf(const std::string& source) const;
   // Returns null if the source concerns no scope.
-  std::shared_ptr<Call> Ask(const std::string& source, uint64_t until, Actions* actions);
+  std::shared_ptr<Call> Ask(const std::string& source, uint64_t until, Actions* actions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Send(const std::shared_ptr<Call>& call);
-  void TakeAnswer(const std::shared_ptr<Call>& call, const absl::Status& status, Actions* actions);
-  void EndWaits(const std::string& scope, uint64_t change, Actions* actions);
+  void TakeAnswer(const std::shared_ptr<Call>& call, const absl::Status& status, Actions* actions)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void EndWaits(const std::string& scope, uint64_t change, Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Returns true if the wait has ended. Otherwise asks the sources that lag.
-  bool Review(const std::string& scope, Waiter* waiter, Actions* actions);
-  void ReviewAll(Actions* actions);
+  bool Review(const std::string& scope, Waiter* waiter, Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ReviewAll(Actions* actions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   rpc::LeaderClient& metadata_;
   ShardLinks& links_;
@@ -83,14 +84,14 @@ class ChangeWatch {
   Timer& timer_;
   const uint64_t caller_;
 
-  std::mutex mutex_;
-  std::condition_variable call_ended_;
-  QuietScopes quiet_;
-  std::map<std::string, Source> sources_;
-  std::map<std::string, Waiters> waiters_;  // by scope
-  std::set<std::shared_ptr<Call>> calls_;
-  uint64_t last_waiter_ = 0;
-  bool interrupted_ = false;
+  Mutex mutex_;
+  ConditionVariable call_ended_;
+  QuietScopes quiet_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Source> sources_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, Waiters> waiters_ ABSL_GUARDED_BY(mutex_);  // by scope
+  std::set<std::shared_ptr<Call>> calls_ ABSL_GUARDED_BY(mutex_);
+  uint64_t last_waiter_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool interrupted_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace terrane::proxy

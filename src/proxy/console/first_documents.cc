@@ -2,10 +2,10 @@
 
 #include <future>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "cluster/workload/filter_shape.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
@@ -37,7 +37,7 @@ class ShownDocuments final : public proxy::FindStream {
     Finish(std::move(status));
   }
   void Finish(absl::Status status) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (std::exchange(finished_, true)) return;
     const std::string json =
         document::ToRelaxedJson(document::Builder().Append("documents", shown_).Append("more", more_).Finish());
@@ -49,7 +49,7 @@ class ShownDocuments final : public proxy::FindStream {
 
  private:
   void Take(const proxy::FoundPage& page) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     for (const std::string_view document : page.documents) {
       more_ = shown_.size() == kShownDocuments;
       if (!more_) shown_.Add(workload::Excerpt(document, kShownBytes));
@@ -57,10 +57,10 @@ class ShownDocuments final : public proxy::FindStream {
   }
 
   frames::Call call_;
-  std::mutex mutex_;
-  document::ArrayBuilder shown_;
-  bool more_ = false;
-  bool finished_ = false;
+  Mutex mutex_;
+  document::ArrayBuilder shown_ ABSL_GUARDED_BY(mutex_);
+  bool more_ ABSL_GUARDED_BY(mutex_) = false;
+  bool finished_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace

@@ -12,7 +12,7 @@ void Strand::Arrive(Task task, bool is_quick) {
   // The step can end the statement, and free the caller's reference, before this function has returned.
   const std::shared_ptr<Strand> self = shared_from_this();
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     arrived_.push_back(std::move(task));
     are_quick_ = are_quick_ && is_quick;
     if (std::exchange(is_running_, true)) return;
@@ -38,7 +38,7 @@ void Strand::Schedule() {
 bool Strand::RunStep(bool only_quick) {
   std::vector<Task> tasks;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (only_quick && !are_quick_) return false;
     are_quick_ = true;
     tasks.swap(arrived_);
@@ -53,7 +53,7 @@ bool Strand::RunStep(bool only_quick) {
 
 bool Strand::EndStep() {
   if (is_stopped_) step_ = nullptr;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   is_running_ = !arrived_.empty();
   return is_running_;
 }

@@ -4,10 +4,10 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <utility>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 
 namespace terrane::proxy {
@@ -59,10 +59,10 @@ class Strand : public std::enable_shared_from_this<Strand> {
   bool is_overloaded_ = false;
   bool is_stopped_ = false;
 
-  std::mutex mutex_;
-  std::vector<Task> arrived_;
-  bool are_quick_ = true;
-  bool is_running_ = true;  // a step runs or is scheduled
+  Mutex mutex_;
+  std::vector<Task> arrived_ ABSL_GUARDED_BY(mutex_);
+  bool are_quick_ ABSL_GUARDED_BY(mutex_) = true;
+  bool is_running_ ABSL_GUARDED_BY(mutex_) = true;  // a step runs or is scheduled
 };
 
 }  // namespace terrane::proxy

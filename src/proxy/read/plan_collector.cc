@@ -31,7 +31,7 @@ void AddPlans(const PlanStages& plans, PlanStages* sums) {
 
 void PlanCollector::Add(const v1::ShardPlans& plans, bool declined) {
   if (plans.shard().empty()) return;  // an older shard
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   auto& shards = *all_.mutable_shards();
   const auto known =
       std::find_if(shards.begin(), shards.end(), [&](const auto& one) { return one.shard() == plans.shard(); });
@@ -42,12 +42,12 @@ void PlanCollector::Add(const v1::ShardPlans& plans, bool declined) {
 }
 
 void PlanCollector::SetMergeStages(const std::vector<std::string>& names) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   all_.mutable_merge()->Assign(names.begin(), names.end());
 }
 
 v1::ExplainResponse PlanCollector::Take() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::sort(all_.mutable_shards()->pointer_begin(), all_.mutable_shards()->pointer_end(),
             [](const v1::ShardPlans* a, const v1::ShardPlans* b) { return a->shard() < b->shard(); });
   return std::move(all_);

@@ -1,10 +1,10 @@
 // Gathers what the shards say about their searches, for a statement that is explained.
 #pragma once
 
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "terrane/v1/documents.pb.h"
 
 namespace terrane::proxy {
@@ -18,8 +18,8 @@ class PlanCollector {
   v1::ExplainResponse Take();
 
  private:
-  std::mutex mutex_;
-  v1::ExplainResponse all_;
+  Mutex mutex_;
+  v1::ExplainResponse all_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::proxy

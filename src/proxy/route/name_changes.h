@@ -4,12 +4,12 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "cluster/routing/chunk_map.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/limits/transaction_limits.h"
 
 namespace terrane::proxy {
@@ -18,13 +18,14 @@ namespace terrane::proxy {
 class NameChanges {
  public:
   void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     const auto before = std::exchange(last_, map);
     if (before == nullptr) known_since_ = now;
     if (before == nullptr || before->revision() == map->revision()) return;
     known_since_ = std::max<WallTime>(known_since_, now - 2 * kLongestSnapshotLifetime);
     if (changed_.size() > 2 * kept_) {
-      std::erase_if(changed_, [this](const auto& change) { return change.second < known_since_; });
+      std::erase_if(changed_, [this](const auto& change)
+                                  ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return change.second < known_since_; });
       kept_ = changed_.size();
     }
     for (const CollectionId id : before->DifferingFrom(*map)) {
@@ -37,17 +38,17 @@ class NameChanges {
   }
 
   bool MayHaveChangedAfter(std::string_view name, WallTime time) const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     const auto change = changed_.find(name);
     return time < (change != changed_.end() ? std::max(change->second, known_since_) : known_since_);
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::shared_ptr<const routing::ChunkMap> last_;
-  WallTime known_since_{};
-  std::map<std::string, WallTime, std::less<>> changed_;
-  size_t kept_ = 0;  // by the last removal of old changes
+  mutable Mutex mutex_;
+  std::shared_ptr<const routing::ChunkMap> last_ ABSL_GUARDED_BY(mutex_);
+  WallTime known_since_ ABSL_GUARDED_BY(mutex_){};
+  std::map<std::string, WallTime, std::less<>> changed_ ABSL_GUARDED_BY(mutex_);
+  size_t kept_ ABSL_GUARDED_BY(mutex_) = 0;  // by the last removal of old changes
 };
 
 }  // namespace terrane::proxy

@@ -1,6 +1,7 @@
 #include "proxy/route/walk.h"
 
 #include <algorithm>
+#include <mutex>
 
 #include "proxy/route/replaced.h"
 
@@ -13,9 +14,9 @@ size_t Walk::Settings::ShardsAtOnce() const {
 }
 
 void Walk::Next(OnPage then) {
-  std::unique_lock lock(mutex_);
+  mutex_.lock();
   waiting_ = std::move(then);
-  Advance(std::move(lock));
+  AdvanceAndUnlock();
 }
 
 void Walk::ToEnd(std::function<void(absl::Status)> done) {
@@ -25,7 +26,7 @@ void Walk::ToEnd(std::function<void(absl::Status)> done) {
 }
 
 void Walk::Stop() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   StopLocked();
 }
 
@@ -34,7 +35,8 @@ void Walk::StopLocked() {
   for (const auto& call : std::exchange(running_, {})) call->Abandon();
 }
 
-void Walk::Advance(std::unique_lock<std::mutex> lock) {
+void Walk::AdvanceAndUnlock() {
+  MutexLock lock(mutex_, std::adopt_lock);
   if (waiting_ == nullptr) return;
   const std::shared_ptr<Walk> self = shared_from_this();
   absl::StatusOr<std::optional<WalkPage>> page = error_.ok() ? order_->Take() : error_;
@@ -53,13 +55,13 @@ void Walk::Advance(std::unique_lock<std::mutex> lock) {
 
 void Walk::Answered(const RoutedCall& call, CallEnd how, const absl::Status& status,
                     const std::function<absl::Status(CallEnd)>& take) {
-  std::unique_lock lock(mutex_);
-  if (stopped_) return;
+  mutex_.lock();
+  if (stopped_) return mutex_.unlock();
   std::erase_if(running_, [&call](const auto& one) { return one.get() == &call; });
   // Another answer may have shown meanwhile that the statement began before the resharding.
   const bool may_continue = settings_.scope.may_read_frozen && !call.scope().may_read_frozen;
   error_.Update(take(may_continue && IsCollectionReplaced(status) ? CallEnd::kReplan : how));
-  Advance(std::move(lock));
+  AdvanceAndUnlock();
 }
 
 }  // namespace terrane::proxy

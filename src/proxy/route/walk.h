@@ -4,10 +4,10 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "proxy/route/routed_call.h"
 #include "proxy/route/walk_page.h"
 
@@ -53,6 +53,7 @@ class Walk final : public std::enable_shared_from_this<Walk> {
   template <typename Request, typename Response, typename Take>
   ShardCall<Request, Response>& Ask(ShardMethod<Request, Response> method, const std::string& shard_key, Take take) {
     using Call = ShardCall<Request, Response>;
+    mutex_.AssumeHeld();
     settings_.scope.deadline = settings_.deadline();
     const auto call =
         std::make_shared<Call>(settings_.environment, settings_.scope, shard_key, /*write=*/false, method);
@@ -64,22 +65,29 @@ class Walk final : public std::enable_shared_from_this<Walk> {
     return *call;
   }
   // Also for the order: a shard has given results, so after a resharding the walk continues in the old collection.
-  void StayInCollection() { settings_.scope.may_read_frozen = true; }
-  CollectionId collection() const { return settings_.scope.collection; }
+  void StayInCollection() {
+    mutex_.AssumeHeld();
+    settings_.scope.may_read_frozen = true;
+  }
+  // Also only for the order.
+  CollectionId collection() const {
+    mutex_.AssumeHeld();
+    return settings_.scope.collection;
+  }
 
  private:
   void Answered(const RoutedCall& call, CallEnd how, const absl::Status& status,
                 const std::function<absl::Status(CallEnd)>& take);
-  void Advance(std::unique_lock<std::mutex> lock);
-  void StopLocked();
+  void AdvanceAndUnlock() ABSL_UNLOCK_FUNCTION(mutex_);
+  void StopLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  std::mutex mutex_;
-  Settings settings_;
-  const std::unique_ptr<WalkOrder> order_;
-  std::vector<std::shared_ptr<RoutedCall>> running_;
-  OnPage waiting_;
-  absl::Status error_;
-  bool stopped_ = false;
+  Mutex mutex_;
+  Settings settings_ ABSL_GUARDED_BY(mutex_);
+  const std::unique_ptr<WalkOrder> order_ ABSL_PT_GUARDED_BY(mutex_);
+  std::vector<std::shared_ptr<RoutedCall>> running_ ABSL_GUARDED_BY(mutex_);
+  OnPage waiting_ ABSL_GUARDED_BY(mutex_);
+  absl::Status error_ ABSL_GUARDED_BY(mutex_);
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace terrane::proxy

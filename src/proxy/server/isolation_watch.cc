@@ -35,7 +35,7 @@ void IsolationWatch::NoteSilence() {
 }
 
 void IsolationWatch::SetListener(std::function<void(bool)> listener) {
-  const std::lock_guard lock(listener_mutex_);
+  const MutexLock lock(listener_mutex_);
   listener_ = std::move(listener);
 }
 
@@ -83,7 +83,7 @@ bool IsolationWatch::AwaitMajority(std::chrono::nanoseconds most) {
 }
 
 void IsolationWatch::Announce(bool cut_off) {
-  const std::lock_guard lock(listener_mutex_);
+  const MutexLock lock(listener_mutex_);
   if (listener_) listener_(cut_off);
 }
 

@@ -5,9 +5,9 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 
 #include "cluster/routing/route_table.h"
+#include "common/base/mutex.h"
 #include "common/runtime/known_endpoints.h"
 #include "common/runtime/loop_thread.h"
 
@@ -44,8 +44,8 @@ class IsolationWatch {
   const routing::RouteTable& routes_;
   rpc::ChannelPool& pool_;
   const std::function<void()> send_away_;
-  std::mutex listener_mutex_;
-  std::function<void(bool)> listener_;
+  Mutex listener_mutex_;
+  std::function<void(bool)> listener_ ABSL_GUARDED_BY(listener_mutex_);
   LoopThread loop_;
 };
 

@@ -15,7 +15,7 @@ constexpr std::chrono::seconds kTimeForAQuestion(3);
 }  // namespace
 
 void Questions::SetAnswerer(Answerer answerer) {
-  const std::lock_guard lock(answerer_mutex_);
+  const WriterLock lock(answerer_mutex_);
   answerer_ = std::move(answerer);
 }
 
@@ -31,7 +31,7 @@ v1::ProxyAnswer Questions::Answer(const v1::ProxyQuestion& question) {
   }
   if (question.report()) report_();
   if (question.has_cancel()) answer.set_cancelled(operations_.CancelOf(owner, question.cancel()));
-  const std::shared_lock lock(answerer_mutex_);
+  const ReaderLock lock(answerer_mutex_);
   if (answerer_) answerer_(question, &answer);
   return answer;
 }

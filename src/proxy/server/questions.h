@@ -3,10 +3,10 @@
 #pragma once
 
 #include <functional>
-#include <shared_mutex>
 #include <utility>
 
 #include "cluster/access/operations.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/runtime/executor.h"
 #include "net/frames/call.h"
@@ -48,8 +48,8 @@ class Questions {
   access::Operations& operations_;
   const std::function<void()> report_;
   const uint64_t name_ = Random::SystemSeed() | 1U;
-  std::shared_mutex answerer_mutex_;
-  Answerer answerer_;
+  SharedMutex answerer_mutex_;
+  Answerer answerer_ ABSL_GUARDED_BY(answerer_mutex_);
   Executor asking_{"ask", 8, 4096};
   Executor answering_{"answer", 4, 64};
 };

@@ -20,14 +20,14 @@ void WorkloadLink::Stop() {
 void WorkloadLink::Run() {
   constexpr int kTurnsWhenIdle = 5;  // a new leader gets the sum of an idle proxy too
   for (int64_t turn = 1; loop_.Sleep(workload::kBetweenReports); ++turn) {
-    const std::lock_guard lock(reporter_mutex_);
+    const MutexLock lock(reporter_mutex_);
     Collect();
     if (reporter_.HasNews() || turn % kTurnsWhenIdle == 0) Send();
   }
 }
 
 void WorkloadLink::Report() {
-  std::lock_guard lock(reporter_mutex_);
+  MutexLock lock(reporter_mutex_);
   Collect();
   Send();
 }
@@ -51,6 +51,7 @@ void WorkloadLink::Send() {
   for (int i = 0; i < kMostReports && (i == 0 || reporter_.HasNews()); ++i) {
     v1::WorkloadReceipt receipt;
     const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
+      reporter_mutex_.AssumeHeld();
       return rpc::CallMethod(channel.get(), context, reporter_.NextReport(), &receipt);
     };
     if (!metadata_.Call(deadline, attempt).ok()) return;

@@ -1,11 +1,10 @@
 // Reports the requests of this proxy to the leader of the metadata service.
 #pragma once
 
-#include <mutex>
-
 #include "cluster/access/guard.h"
 #include "cluster/routing/route_table.h"
 #include "cluster/workload/reports.h"
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 
 namespace terrane::rpc {
@@ -28,16 +27,15 @@ class WorkloadLink {
 
  private:
   void Run();
-  // Both REQUIRE reporter_mutex_.
-  void Collect();
-  void Send();
+  void Collect() ABSL_EXCLUSIVE_LOCKS_REQUIRED(reporter_mutex_);
+  void Send() ABSL_EXCLUSIVE_LOCKS_REQUIRED(reporter_mutex_);
 
   rpc::LeaderClient& metadata_;
   access::Guard& guard_;
   const routing::RouteTable& routes_;
-  std::mutex reporter_mutex_;
-  workload::Reporter reporter_;
-  int64_t refused_ = 0;  // of those that the guard has counted, so many are collected
+  Mutex reporter_mutex_;
+  workload::Reporter reporter_ ABSL_GUARDED_BY(reporter_mutex_);
+  int64_t refused_ ABSL_GUARDED_BY(reporter_mutex_) = 0;  // of those that the guard has counted, so many are collected
   LoopThread loop_;
 };
 

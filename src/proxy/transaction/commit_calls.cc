@@ -1,8 +1,8 @@
 #include "proxy/transaction/commit_calls.h"
 
 #include <algorithm>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "net/rpc/transaction_errors.h"
 
 namespace terrane::proxy {
@@ -15,26 +15,26 @@ void ResolveOnKnownShards(const StatementEnvironment& environment, const std::ve
                           const v1::ResolveEntry& resolve, MonotonicTime deadline, frames::Done done) {
   using ResolveCall = ShardCall<v1::ShardResolveRequest, v1::ShardResolveResponse>;
   struct Answers {
-    std::mutex mutex;
-    size_t missing = 0;
-    absl::Status first;
-    frames::Done done;
+    Answers(size_t missing, frames::Done done) : missing(missing), done(std::move(done)) {}
+    Mutex mutex;
+    size_t missing ABSL_GUARDED_BY(mutex);
+    absl::Status first ABSL_GUARDED_BY(mutex);
+    frames::Done done;  // only the last answer uses it
   };
   if (shards.empty()) return done(absl::OkStatus());
-  const auto answers = std::make_shared<Answers>();
-  answers->missing = shards.size();
-  answers->done = std::move(done);
+  const auto answers = std::make_shared<Answers>(shards.size(), std::move(done));
   for (const std::string& shard : shards) {
     const auto call = std::make_shared<ResolveCall>(environment.calls, CallScope{CollectionId(), deadline}, "",
                                                     /*write=*/true, kResolve);
     call->SendTo(shard);
     *call->request.mutable_entry() = resolve;
     call->then = [answers](CallEnd, const absl::Status& status, ResolveCall&) {
-      std::unique_lock lock(answers->mutex);
+      MutexLock lock(answers->mutex);
       answers->first.Update(status);
       if (--answers->missing > 0) return;
+      absl::Status first = std::move(answers->first);
       lock.unlock();
-      std::exchange(answers->done, nullptr)(answers->first);
+      std::exchange(answers->done, nullptr)(std::move(first));
     };
     call->Start();
   }

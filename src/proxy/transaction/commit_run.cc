@@ -9,6 +9,7 @@
 // It never withdraws an attempt whose Commit may be stored: then only the stored outcome ends the locks.
 #include <algorithm>
 
+#include "common/base/mutex.h"
 #include "net/frames/write_watch.h"
 #include "net/rpc/transaction_errors.h"
 #include "proxy/route/too_old.h"
@@ -49,17 +50,19 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
 
   void Attempt() {
     const auto map = environment_.calls->table->Get();
-    std::unique_lock lock(transaction_->mutex_);
+    MutexLock lock(transaction_->mutex_);
     token_ = transaction_->Token();
     placement_ = PlacementIn(*map);
-    const WriteSet& changes = transaction_->changes_;
     const TransactionSizes& sizes = transaction_->sizes_;
-    const bool is_large = transaction_->knows_version_02_ &&
-                          (changes.Exceeds(sizes.whole) || changes.bytes_of_writes() > sizes.whole.bytes);
+    const bool is_large =
+        transaction_->knows_version_02_ &&
+        (transaction_->changes_.Exceeds(sizes.whole) || transaction_->changes_.bytes_of_writes() > sizes.whole.bytes);
     patience_ = kPatienceWithCommit +
-                std::chrono::milliseconds((changes.bytes() + changes.bytes_of_writes()) / kCommitBytesPerMs +
-                                          changes.documents() / kCommitDocumentsPerMs);
-    if (placement_) pieces_ = changes.Divide(*placement_, is_large ? std::optional(sizes.piece) : std::nullopt);
+                std::chrono::milliseconds((transaction_->changes_.bytes() + transaction_->changes_.bytes_of_writes()) /
+                                              kCommitBytesPerMs +
+                                          transaction_->changes_.documents() / kCommitDocumentsPerMs);
+    if (placement_)
+      pieces_ = transaction_->changes_.Divide(*placement_, is_large ? std::optional(sizes.piece) : std::nullopt);
     lock.unlock();
     const routing::ChunkRoute* const home =
         map->Find(CollectionId(token_.collection_id()), token_.primary().shard_key());
@@ -73,6 +76,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
       if (is_large || shard != home_) others.push_back(shard);
       if (!is_large && shard == home_) at_home_ = std::move(pieces.front());
     }
+    AssumeNoPrepareRuns();
     holders_.clear();
     if (others.empty()) return SendDecision();
     attempt_ = environment_.session->Take(1);
@@ -85,9 +89,11 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   using PrepareCall = ShardCall<v1::ShardPrepareRequest, v1::ShardPrepareResponse>;
 
   MonotonicTime Now() const { return environment_.calls->clock->Now(); }
+  // Tells the lock analysis that the caller is alone with the guarded fields.
+  void AssumeNoPrepareRuns() const ABSL_ASSERT_EXCLUSIVE_LOCK(mutex_) {}
 
-  // REQUIRES: the transaction's mutex
-  std::optional<WriteSet::Placement> PlacementIn(const routing::ChunkMap& map) const {
+  std::optional<WriteSet::Placement> PlacementIn(const routing::ChunkMap& map) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(transaction_->mutex_) {
     return transaction_->state_ == Transaction::State::kAborted ? std::nullopt
                                                                 : transaction_->changes_.PlacementIn(map);
   }
@@ -97,7 +103,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
                              google::protobuf::RepeatedPtrField<v1::WriteEntry>* parts) {
     return [this, shard = std::move(shard), piece, parts](const routing::ChunkRoute& route) {
       const auto map = environment_.calls->table->Get();
-      std::lock_guard lock(transaction_->mutex_);
+      MutexLock lock(transaction_->mutex_);
       if (route.shard != shard || PlacementIn(*map) != placement_) return false;
       transaction_->changes_.AddTo(*map, *piece, parts);
       return true;
@@ -106,7 +112,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
 
   void SendPrepare(const std::string& shard, size_t number) {
     const std::vector<WriteSet::Piece>& pieces = pieces_.at(shard);
-    std::unique_lock lock(transaction_->mutex_);
+    MutexLock lock(transaction_->mutex_);
     const bool is_over = transaction_->state_ == Transaction::State::kAborted;
     const WriteSet::Key first = is_over ? WriteSet::Key() : pieces[number].front()->first;
     lock.unlock();
@@ -140,7 +146,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     // Nothing is committed without this part, so the outcome is known.
     if (rpc::IsUnanswered(status) && !IsChunkMoving(status))
       status = rpc::SnapshotUnavailable(StrCat("shard ", shard, " has not prepared the commit: ", MessageOf(status)));
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (status.ok() || maybe_applied) holders_.insert(shard);
     prepare_time_ = std::max(prepare_time_, time);
     if (!status.ok() && (refusal_.ok() || IsChunkMoving(refusal_)))
@@ -149,10 +155,12 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     if (!goes_on && --preparing_ > 0) return;
     lock.unlock();
     if (goes_on) return SendPrepare(shard, number + 1);
+    AssumeNoPrepareRuns();
     refusal_.ok() ? SendDecision() : Refused(refusal_);
   }
 
   void SendDecision() {
+    AssumeNoPrepareRuns();
     // With locks on other shards, the proxy continues when the client has gone.
     const auto commit = holders_.empty() ? NewCommitCall(environment_, &call_, token_, deadline_)
                                          : NewCommitCall(environment_, nullptr, token_,
@@ -180,6 +188,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
 
   // The stored outcome may be that of another attempt.
   void Decided(v1::RetryRecord outcome) {
+    AssumeNoPrepareRuns();
     const v1::RetryId& winner = outcome.prepared().attempt();
     if (winner.session() == attempt_.session() && winner.statement() == attempt_.statement()) {
       holders_.insert(home_);
@@ -211,6 +220,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
 
   // A shard that does not get this asks for the outcome by itself.
   void Withdraw(std::function<void()> then) {
+    AssumeNoPrepareRuns();
     if (holders_.empty()) return then();
     v1::ResolveEntry aborted;
     *aborted.mutable_attempt() = attempt_;
@@ -234,11 +244,11 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
   WriteSet::Piece at_home_;  // what the commit itself changes
   v1::RetryId attempt_;
   std::chrono::milliseconds patience_{0};
-  std::mutex mutex_;  // guards the next fields during step 1
-  size_t preparing_ = 0;
-  std::set<std::string> holders_;  // shards that may have prepared
-  uint64_t prepare_time_ = 0;
-  absl::Status refusal_;
+  Mutex mutex_;  // needed only during step 1
+  size_t preparing_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::set<std::string> holders_ ABSL_GUARDED_BY(mutex_);  // shards that may have prepared
+  uint64_t prepare_time_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Status refusal_ ABSL_GUARDED_BY(mutex_);
 };
 
 void Transaction::SendCommit(const frames::Call& call, v1::RetryRecord counts, Decided then) {

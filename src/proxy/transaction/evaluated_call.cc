@@ -15,12 +15,12 @@ namespace terrane::proxy {
 
 void EvaluatedCall::Begin(std::function<void()> then) {
   transaction_.shard_calls_.Take([&transaction = transaction_, then = std::move(then)]() mutable {
-    std::unique_lock lock(transaction.mutex_);
+    MutexLock lock(transaction.mutex_);
     const bool needs_times = std::exchange(transaction.needs_times_, false);
     lock.unlock();
     if (!needs_times) return then();
     auto take = [&transaction, then = std::move(then)](const std::shared_ptr<const TimesOfShards>& times) {
-      if (const std::lock_guard again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
+      if (const MutexLock again(transaction.mutex_); transaction.state_ == Transaction::State::kOpen)
         transaction.freshness_.emplace(times);
       then();
     };
@@ -41,7 +41,7 @@ absl::Status EvaluatedCall::Wrap(const routing::ChunkRoute& route, uint16_t meth
   request.set_method(method);
   request.set_may_change_key(true);
   inner.SerializeToString(request.mutable_request());
-  std::lock_guard lock(transaction_.mutex_);
+  MutexLock lock(transaction_.mutex_);
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
   request.set_time(transaction_.time_);
   if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
@@ -55,33 +55,32 @@ absl::Status EvaluatedCall::Wrap(const routing::ChunkRoute& route, uint16_t meth
 }
 
 void EvaluatedCall::AddOwnChanges(const std::string& shard, const routing::DocumentNames& names) {
-  const WriteSet& changes = transaction_.changes_;
   const WriteSet::Step step = statement_->step;
-  if (step == 0 || changes.LastStepOf(collection_) == 0) return;
+  if (step == 0 || transaction_.changes_.LastStepOf(collection_) == 0) return;
   if (!names.empty() && !with_all_own_) {
     request.set_own_is_partial(true);
-    return changes.AddNamed(collection_, names, step, &request);
+    return transaction_.changes_.AddNamed(collection_, names, step, &request);
   }
-  if (!transaction_.knows_version_02_ || !changes.Exceeds(transaction_.sizes_.sent_again)) {
-    changes.AddBetween(collection_, 0, step, nullptr, {SIZE_MAX, SIZE_MAX}, &request);
+  if (!transaction_.knows_version_02_ || !transaction_.changes_.Exceeds(transaction_.sizes_.sent_again)) {
+    transaction_.changes_.AddBetween(collection_, 0, step, nullptr, {SIZE_MAX, SIZE_MAX}, &request);
     return;
   }
   const StatementEnvironment& environment = transaction_.environment_;
   if (!transaction_.sent_) transaction_.sent_.emplace(NameOf(environment.session->Take(1)));
-  transaction_.sent_->AddTo(changes, {shard, collection_, step}, environment.calls->table->Get(),
+  transaction_.sent_->AddTo(transaction_.changes_, {shard, collection_, step}, environment.calls->table->Get(),
                             transaction_.sizes_.piece, &request);
 }
 
 absl::StatusOr<bool> EvaluatedCall::Accept(const routing::ChunkRoute& route) {
   if (!result_->ParseFromString(response.response())) return Internal("the shard's answer cannot be read");
   if (MayLock()) transaction_.locks_->NoteShard(route.shard);  // the transaction may have ended meanwhile
-  std::lock_guard lock(transaction_.mutex_);
+  MutexLock lock(transaction_.mutex_);
   TERRANE_RETURN_IF_ERROR(transaction_.CheckOpen());
   if (request.has_kept() && transaction_.sent_) {
     transaction_.sent_->NoteAnswer(request.kept(), !response.needs_all_own());
     if (response.needs_all_own() || request.kept().more_follow()) return false;
   }
-  const auto collides = [this](const v1::EvaluatedChange& change) {
+  const auto collides = [this](const v1::EvaluatedChange& change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(transaction_.mutex_) {
     return transaction_.changes_.MayCollide(collection_, change);
   };
   if (request.own_is_partial() &&

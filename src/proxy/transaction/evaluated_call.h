@@ -38,9 +38,9 @@ class EvaluatedCall {
   v1::ShardEvaluateResponse response;
 
  private:
-  // REQUIRES: the transaction's mutex, as does the next one
-  void AddOwnChanges(const std::string& shard, const routing::DocumentNames& names);
-  absl::Status AddChanges();
+  void AddOwnChanges(const std::string& shard, const routing::DocumentNames& names)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(transaction_.mutex_);
+  absl::Status AddChanges() ABSL_EXCLUSIVE_LOCKS_REQUIRED(transaction_.mutex_);
   // Whether the shard may take locks for the request.
   bool MayLock() const { return !request.claims().empty() || (write_ && request.locking() != v1::LOCKS_NOTHING); }
 

@@ -14,7 +14,7 @@ constexpr std::chrono::milliseconds kTimeToEndLocks{500};
 }  // namespace
 
 void LockKeeper::NoteShard(const std::string& shard) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   shards_.insert(shard);
   const bool is_late = has_ended_;
   lock.unlock();
@@ -47,11 +47,11 @@ void LockKeeper::RenewAll() {
   std::optional<std::set<std::string>> shards = holder != nullptr ? holder->LockedShards() : std::nullopt;
   if (!shards) return;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     shards->insert(heirs_.begin(), heirs_.end());
   }
   for (const std::string& shard : *shards) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (has_ended_) return;
     has_renewed_ = true;
     shards_.insert(shard);
@@ -80,20 +80,20 @@ void LockKeeper::Renewed(const std::string& shard, bool has_sent_locks, const An
     if (!request.lost().empty()) return Renew(shard, std::move(request));
   }
   if (has_sent_locks) NoteShard(shard);  // the end may have overtaken them
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   renewing_.erase(shard);
   if (answer.ok()) heirs_.insert(answer->handed_to().begin(), answer->handed_to().end());
 }
 
 void LockKeeper::NoteCommitted(const std::set<std::string>& shards) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   // A renewal may bring the locks back. And in a slow commit, a shard may have asked for the outcome by itself.
   if (has_renewed_) return;
   for (const std::string& shard : shards) shards_.erase(shard);
 }
 
 void LockKeeper::EndSoon() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   has_ended_ = true;
   if (shards_.empty()) return;
   lock.unlock();
@@ -101,7 +101,7 @@ void LockKeeper::EndSoon() {
 }
 
 void LockKeeper::End(std::function<void()> then) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   has_ended_ = true;
   const std::set<std::string> shards = std::exchange(shards_, {});
   ending_ += shards.size();
@@ -117,7 +117,7 @@ void LockKeeper::End(std::function<void()> then) {
 }
 
 void LockKeeper::Ended(const Answer& answer) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (answer.ok() && !answer->handed_to().empty()) {
     shards_.insert(answer->handed_to().begin(), answer->handed_to().end());
     lock.unlock();

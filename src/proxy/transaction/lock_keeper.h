@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {
@@ -59,14 +60,14 @@ class LockKeeper : public std::enable_shared_from_this<LockKeeper> {
   std::once_flag renews_;
   std::weak_ptr<Holder> holder_;  // set once, before the first renewal
 
-  std::mutex mutex_;
-  std::set<std::string> shards_;    // that have not been told the end
-  std::set<std::string> renewing_;  // a call to them is under way
-  std::set<std::string> heirs_;     // they have taken over locks with a chunk, and may own it soon
-  bool has_renewed_ = false;
-  bool has_ended_ = false;
-  size_t ending_ = 0;                           // calls under way
-  std::vector<std::function<void()>> waiting_;  // for those
+  Mutex mutex_;
+  std::set<std::string> shards_ ABSL_GUARDED_BY(mutex_);    // that have not been told the end
+  std::set<std::string> renewing_ ABSL_GUARDED_BY(mutex_);  // a call to them is under way
+  std::set<std::string> heirs_ ABSL_GUARDED_BY(mutex_);  // they have taken over locks with a chunk, and may own it soon
+  bool has_renewed_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_ended_ ABSL_GUARDED_BY(mutex_) = false;
+  size_t ending_ ABSL_GUARDED_BY(mutex_) = 0;                           // calls under way
+  std::vector<std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);  // for those
 };
 
 }  // namespace terrane::proxy

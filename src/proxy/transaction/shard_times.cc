@@ -16,13 +16,13 @@ constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
 }  // namespace
 
 void ShardTimes::Ask(bool only_reads, Then then) {
-  std::unique_lock lock(mutex_);
+  mutex_.lock();
   waiting_.push_back(std::move(then));
   only_reads_ = only_reads_ || only_reads;
-  if (running_ == nullptr) BeginRound(std::move(lock));
+  running_ == nullptr ? BeginRoundAndUnlock() : mutex_.unlock();
 }
 
-void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
+void ShardTimes::BeginRoundAndUnlock() {
   const CallEnvironment* const calls = environment_.calls;
   const auto round = running_ = std::make_shared<Round>(Round{{calls->table->Get()}, std::exchange(waiting_, {})});
   v1::ShardTimeRequest request;
@@ -38,10 +38,10 @@ void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
     patience = std::clamp(2 * shard.took, patience, kLongestRound);
   }
   const bool waits = !round->awaited.empty();
-  lock.unlock();
+  mutex_.unlock();
   if (waits) {
     const Timer::Id alarm = calls->timer->After(patience, [this, round] { EndRound(round); });
-    const std::lock_guard again(mutex_);
+    const MutexLock again(mutex_);
     round->alarm = alarm;
   }
   for (const std::string& shard : asked) {
@@ -60,7 +60,7 @@ void ShardTimes::BeginRound(std::unique_lock<std::mutex> lock) {
 
 void ShardTimes::Answered(const std::shared_ptr<Round>& round, const std::string& shard,
                           const absl::StatusOr<uint64_t>& time, std::chrono::nanoseconds took) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   shards_[shard] = {.is_silent = !time.ok(), .took = took};
   if (running_ != round) return;
   if (time.ok()) round->times.written_until[shard] = *time;
@@ -72,12 +72,12 @@ void ShardTimes::Answered(const std::shared_ptr<Round>& round, const std::string
 }
 
 void ShardTimes::EndRound(const std::shared_ptr<Round>& round) {
-  std::unique_lock lock(mutex_);
-  if (running_ != round) return;
+  mutex_.lock();
+  if (running_ != round) return mutex_.unlock();
   running_ = nullptr;
   const auto times = std::make_shared<const TimesOfShards>(std::move(round->times));
   const std::vector<Then> waiting = std::move(round->waiting);
-  waiting_.empty() ? lock.unlock() : BeginRound(std::move(lock));
+  waiting_.empty() ? mutex_.unlock() : BeginRoundAndUnlock();
   for (const Then& then : waiting) then(times);
 }
 

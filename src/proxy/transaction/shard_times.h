@@ -5,12 +5,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/runtime/timer.h"
 #include "proxy/transaction/freshness.h"
 
@@ -32,10 +32,10 @@ class ShardTimes {
 
  private:
   struct Round {
-    TimesOfShards times;
-    std::vector<Then> waiting;
-    std::set<std::string> awaited;
-    Timer::Id alarm = 0;
+    TimesOfShards times ABSL_GUARDED_BY(&ShardTimes::mutex_);
+    std::vector<Then> waiting ABSL_GUARDED_BY(&ShardTimes::mutex_);
+    std::set<std::string> awaited ABSL_GUARDED_BY(&ShardTimes::mutex_);
+    Timer::Id alarm ABSL_GUARDED_BY(&ShardTimes::mutex_) = 0;
   };
   struct Shard {
     bool is_asked = false;
@@ -43,18 +43,18 @@ class ShardTimes {
     std::chrono::nanoseconds took{0};  // its last answer
   };
 
-  void BeginRound(std::unique_lock<std::mutex> lock);
+  void BeginRoundAndUnlock() ABSL_UNLOCK_FUNCTION(mutex_);
   void Answered(const std::shared_ptr<Round>& round, const std::string& shard, const absl::StatusOr<uint64_t>& time,
                 std::chrono::nanoseconds took);
   // Does nothing if the round has ended.
   void EndRound(const std::shared_ptr<Round>& round);
 
   const StatementEnvironment& environment_;
-  std::mutex mutex_;
-  std::shared_ptr<Round> running_;
-  std::vector<Then> waiting_;  // for the next round
-  bool only_reads_ = false;    // one of them has asked for that
-  std::map<std::string, Shard> shards_;
+  Mutex mutex_;
+  std::shared_ptr<Round> running_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Then> waiting_ ABSL_GUARDED_BY(mutex_);  // for the next round
+  bool only_reads_ ABSL_GUARDED_BY(mutex_) = false;    // one of them has asked for that
+  std::map<std::string, Shard> shards_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::proxy

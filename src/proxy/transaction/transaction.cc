@@ -28,7 +28,7 @@ uint64_t NameOf(const v1::RetryId& id) {
 
 InTransaction::~InTransaction() {
   if (step == 0 || step == WriteSet::kLatest) return;
-  std::lock_guard lock(transaction->mutex_);
+  MutexLock lock(transaction->mutex_);
   transaction->changes_.Unpin(step);
 }
 
@@ -53,7 +53,7 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       is_repeat_(!claims_.empty()) {}
 
 uint64_t Transaction::time() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return time_;
 }
 
@@ -65,18 +65,18 @@ v1::RecoveryToken Transaction::Token() const {
 }
 
 std::string Transaction::RecoveryToken() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return primary_.has_primary() ? Token().SerializeAsString() : "";
 }
 
 std::vector<uint64_t> Transaction::ClaimsForRepeat() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return rpc::ReasonOf(failure_) == v1::ErrorDetail::WRITE_CONFLICT ? claims_ : std::vector<uint64_t>();
 }
 
 void Transaction::PassOnClaims(Options* next) const {
   next->claims = ClaimsForRepeat();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const std::optional<v1::ErrorDetail> detail = rpc::DetailOf(failure_);
   // A short claim at the first shard is enough for most. It was not, if another write has come between all the same.
   if (next->claims.empty() || !is_repeat_ || !detail || !detail->has_route()) return;
@@ -86,7 +86,7 @@ void Transaction::PassOnClaims(Options* next) const {
 
 // The first request of a transaction takes its claims, before its snapshot. So this one only reads a key without a document.
 void Transaction::ClaimAtContested(frames::Done then) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const std::optional<v1::Route> contested = std::exchange(contested_, std::nullopt);
   lock.unlock();
   if (!contested) return then(absl::OkStatus());
@@ -104,7 +104,7 @@ void Transaction::ClaimAtContested(frames::Done then) {
 
 std::optional<std::set<std::string>> Transaction::LockedShards() {
   const auto map = environment_.calls->table->Get();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (!CheckOpen().ok() && (state_ != State::kCommitting || has_tried_commit_)) return std::nullopt;
   std::set<std::string> shards;
   for (WriteSet::Stretch& stretch : changes_.PlacementIn(*map).value_or(WriteSet::Placement()))
@@ -114,7 +114,7 @@ std::optional<std::set<std::string>> Transaction::LockedShards() {
 
 void Transaction::AddLocks(const std::string& shard, v1::ShardLocksRequest* request) {
   const auto map = environment_.calls->table->Get();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   changes_.AddLocksTo(*map, shard, request->mutable_lost());
 }
 
@@ -127,7 +127,7 @@ void Transaction::NoteClaim(uint64_t claim) {
 }
 
 void Transaction::SetPrimary(CollectionId collection, const v1::DocumentId& key) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   primary_.set_collection_id(collection.value());
   *primary_.mutable_primary() = key;
 }
@@ -188,7 +188,7 @@ void Transaction::Close(State state, const absl::Status& why) {
 }
 
 void Transaction::Fail(const absl::Status& why) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (state_ != State::kOpen) return;
   // The transaction has seen no such collection, so the other document is newer than what it has read.
   const bool overtaken = missing_has_come_ && absl::IsAlreadyExists(why);
@@ -197,7 +197,7 @@ void Transaction::Fail(const absl::Status& why) {
 
 void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then) {
   commands_.Take([this, self = shared_from_this(), index, then = std::move(then)] {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (state_ == State::kOpen && index && *index != statements_) {
       Close(State::kAborted, Aborted("a statement has index ", *index, "; expected ", statements_));
     }
@@ -214,7 +214,7 @@ void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then
 void Transaction::SettleTime(frames::Done then) {
   // So a shard whose clock is a little behind still gives later writes later times.
   static constexpr std::chrono::milliseconds kBeforeThePresent{250};
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   // Claims must come before the snapshot, and older shards do not tell their times.
   const bool is_left_to_a_shard = !needs_times_ || !claims_.empty() || state_ != State::kOpen ||
                                   environment_.calls->table->Get()->feature_level() < kVersion02Level;
@@ -224,7 +224,7 @@ void Transaction::SettleTime(frames::Done then) {
       only_reads_, [this, self = shared_from_this(), then = std::move(then)](const auto& times) {
         const WallTime present =
             environment_.hybrid != nullptr ? environment_.hybrid->Present() : environment_.calls->clock->Wall();
-        std::unique_lock again(mutex_);
+        MutexLock again(mutex_);
         absl::Status names;
         if (state_ == State::kOpen && !times->written_until.empty() && std::exchange(needs_times_, false)) {
           time_ = std::max(freshness_.emplace(times).LeastTime(), HybridSpan(present - kBeforeThePresent));
@@ -238,7 +238,7 @@ void Transaction::SettleTime(frames::Done then) {
 absl::Status Transaction::EndStatement(absl::Status status) {
   if (!status.ok()) Fail(status);
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     const bool of_document = absl::IsInvalidArgument(failure_) || absl::IsAlreadyExists(failure_);
     if (state_ == State::kAborted && !of_document) {
       status = absl::IsAborted(failure_) && !rpc::MayRunAgain(failure_) ? CheckOpen() : failure_;
@@ -249,14 +249,14 @@ absl::Status Transaction::EndStatement(absl::Status status) {
 }
 
 std::shared_ptr<InTransaction> Transaction::ForCursor() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return std::make_shared<InTransaction>(shared_from_this(), changes_.documents() == 0 ? 0 : changes_.Pin());
 }
 
 absl::Status Transaction::NoteOpened(std::string_view name,
                                      const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened) {
   if (!opened.ok() && !absl::IsNotFound(opened.status())) return opened.status();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (opened.ok() && missing_.contains(name)) missing_has_come_ = true;
   if (names_ == nullptr) {
     if (state_ == State::kOpen && time_ != 0 &&

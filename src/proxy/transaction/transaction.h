@@ -8,12 +8,12 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/runtime/budget.h"
 #include "net/frames/call.h"
 #include "proxy/route/catalog.h"
@@ -64,7 +64,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
 
   enum class State { kOpen, kCommitting, kCommitted, kAborted };
   State state() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return state_;
   }
   const v1::RetryId& id() const { return id_; }
@@ -100,11 +100,11 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   absl::Status NoteOpened(std::string_view name, const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened);
   // The names of the collections that its statements have made.
   void NoteCreated(const std::string& name) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     created_.insert(name);
   }
   std::set<std::string> created() const {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return created_;
   }
   // Aborts the transaction, if it is still open.
@@ -120,7 +120,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // ---- for batches, whose attempts all have the same id -------------------------------------------------------------
 
   bool IsOpen() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return state_ == State::kOpen;
   }
   // Call it before the first statement. Otherwise the primary document is the first one that is changed.
@@ -128,7 +128,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // For what no statement can do: calls `use` with the changes, under the lock.
   template <typename Use>
   auto WithChanges(Use use) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return use(changes_);
   }
   // Returns the stored outcome. `in_doubt`: a commit may be stored despite an error.
@@ -141,13 +141,12 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   friend class CommitRun;
   friend struct InTransaction;
 
-  // REQUIRES: mutex_, as do the next five.
-  absl::Status CheckSize();
-  absl::Status CheckOpen();
-  absl::Status FixNames();
-  void Close(State state, const absl::Status& why);
-  void NoteClaim(uint64_t claim);
-  v1::RecoveryToken Token() const;
+  absl::Status CheckSize() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status CheckOpen() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status FixNames() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Close(State state, const absl::Status& why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void NoteClaim(uint64_t claim) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  v1::RecoveryToken Token() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::optional<std::set<std::string>> LockedShards() override;
   void AddLocks(const std::string& shard, v1::ShardLocksRequest* request) override;
@@ -169,31 +168,33 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   Turns commands_;
   Turns shard_calls_;  // each one builds on the time and the changes of those before it
 
-  mutable std::mutex mutex_;
-  State state_ = State::kOpen;
-  absl::Status failure_;           // why it is aborted
-  bool in_doubt_ = false;          // a commit was sent, and its answer is unknown
-  bool has_tried_commit_ = false;  // another proxy may now decide, so the locks are left to their lease
-  int64_t statements_ = 0;
-  std::set<std::string> created_;
-  uint64_t time_;
-  WriteSet changes_;
-  std::optional<SentChanges> sent_;  // set once it has become large
-  bool knows_version_02_ = false;    // the cluster had that feature level at the first change
-  Budget::Share memory_;
-  bool needs_times_;                    // of the shards, before the first call
-  std::optional<Freshness> freshness_;  // set when it has them
-  v1::RecoveryToken primary_;           // only collection and document; never changes once it has them
+  mutable Mutex mutex_;
+  State state_ ABSL_GUARDED_BY(mutex_) = State::kOpen;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);   // why it is aborted
+  bool in_doubt_ ABSL_GUARDED_BY(mutex_) = false;  // a commit was sent, and its answer is unknown
+  // Another proxy may now decide, so the locks are left to their lease.
+  bool has_tried_commit_ ABSL_GUARDED_BY(mutex_) = false;
+  int64_t statements_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::set<std::string> created_ ABSL_GUARDED_BY(mutex_);
+  uint64_t time_ ABSL_GUARDED_BY(mutex_);
+  WriteSet changes_ ABSL_GUARDED_BY(mutex_);
+  std::optional<SentChanges> sent_ ABSL_GUARDED_BY(mutex_);  // set once it has become large
+  bool knows_version_02_ ABSL_GUARDED_BY(mutex_) = false;    // the cluster had that feature level at the first change
+  Budget::Share memory_ ABSL_GUARDED_BY(mutex_);
+  bool needs_times_ ABSL_GUARDED_BY(mutex_);                    // of the shards, before the first call
+  std::optional<Freshness> freshness_ ABSL_GUARDED_BY(mutex_);  // set when it has them
+  v1::RecoveryToken primary_ ABSL_GUARDED_BY(mutex_);  // only collection and document; never changes once it has them
   // The names of collections when the time was chosen. Null before that, and after the end.
-  std::shared_ptr<const routing::ChunkMap> names_;
+  std::shared_ptr<const routing::ChunkMap> names_ ABSL_GUARDED_BY(mutex_);
   // What names meant to the statements before that. names_ must agree with it.
-  std::map<std::string, CollectionId, std::less<>> opened_early_;
+  std::map<std::string, CollectionId, std::less<>> opened_early_ ABSL_GUARDED_BY(mutex_);
   // Names that had no collection before the time was chosen. The commit checks that they had no documents at that time.
-  std::set<std::string, std::less<>> missing_;
-  bool missing_has_come_ = false;  // one of them has a collection now
-  std::vector<uint64_t> claims_;   // the first call claims those of earlier attempts; then this attempt's are added
-  std::chrono::milliseconds claim_length_;  // after the end: for the next try
-  std::optional<v1::Route> contested_;
+  std::set<std::string, std::less<>> missing_ ABSL_GUARDED_BY(mutex_);
+  bool missing_has_come_ ABSL_GUARDED_BY(mutex_) = false;  // one of them has a collection now
+  // The first call claims those of earlier attempts; then this attempt's are added.
+  std::vector<uint64_t> claims_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::milliseconds claim_length_ ABSL_GUARDED_BY(mutex_);  // after the end: for the next try
+  std::optional<v1::Route> contested_ ABSL_GUARDED_BY(mutex_);
   const bool is_repeat_;
 };
 

@@ -45,7 +45,7 @@ void Transaction::Commit(const frames::Call& call, frames::Done done) {
 }
 
 void Transaction::CheckMissing(const frames::Call& call, frames::Done done) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (missing_.empty() || time_ == 0) {
     lock.unlock();
     return Decide(call, std::move(done));
@@ -72,7 +72,7 @@ void Transaction::CheckMissing(const frames::Call& call, frames::Done done) {
 }
 
 void Transaction::Decide(const frames::Call& call, frames::Done done) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const absl::Status open = CheckOpen();
   if (open.ok() && !primary_.has_primary()) Close(State::kCommitted, absl::OkStatus());
   if (state_ == State::kCommitted || state_ == State::kAborted) {
@@ -86,7 +86,7 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
              [this, &call, done = std::move(done)](const absl::StatusOr<v1::RetryRecord>& outcome, bool in_doubt) {
                if (outcome.ok()) return done(Conclude(StatusOfOutcome(outcome)));
                {
-                 std::lock_guard lock(mutex_);
+                 MutexLock lock(mutex_);
                  in_doubt_ = in_doubt_ || in_doubt;
                  has_tried_commit_ = true;
                }
@@ -97,7 +97,7 @@ void Transaction::Decide(const frames::Call& call, frames::Done done) {
 
 // The refusal of one attempt says nothing about an earlier one whose answer was lost.
 void Transaction::Refused(const frames::Call& call, const absl::Status& refusal, frames::Done done) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const bool certain = !in_doubt_;
   const v1::RecoveryToken token = Token();
   lock.unlock();
@@ -110,13 +110,13 @@ void Transaction::Refused(const frames::Call& call, const absl::Status& refusal,
 }
 
 absl::Status Transaction::Conclude(absl::Status outcome) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   Close(outcome.ok() ? State::kCommitted : State::kAborted, outcome);
   return outcome;
 }
 
 void Transaction::Abort(frames::Done done) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   absl::Status status = CheckOpen();
   if (status.ok()) Close(State::kAborted, Aborted("the client has asked for that"));
   lock.unlock();

@@ -49,7 +49,7 @@ std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options
 }
 
 std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::string_view filter) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (turns_.size() >= most_turns_) {
     std::erase_if(turns_, [](const auto& one) { return one.second.expired(); });
     most_turns_ = 2 * turns_.size() + 16;
@@ -62,7 +62,7 @@ std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::strin
 
 absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, v1::Locking locking,
                                                                  v1::WriteAuthor author) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
@@ -88,7 +88,7 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
 }
 
 absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Find(const v1::RetryId& id) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto found = by_session_.find(id.session());
   if (found == by_session_.end() || found->second->transaction->id().statement() != id.statement()) {
     return rpc::NoSuchTransaction(
@@ -136,7 +136,7 @@ void Transactions::Abort(const v1::RetryId& id, frames::Done done) {
 
 void Transactions::EndSessions(std::optional<std::string_view> session) {
   const absl::Status why = Aborted("its session was ended");
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (!session) {
     for (const Entry& entry : entries_) entry.transaction->Fail(why);
   } else if (const auto found = by_session_.find(ToAbsl(*session)); found != by_session_.end()) {
@@ -154,7 +154,7 @@ void Transactions::ForgetIdlest(std::string_view why) {
 
 void Transactions::Trim() {
   constexpr int64_t kEntryBytes = 1024;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   while (entries_.size() > 1 &&
          memory_.used() + static_cast<int64_t>(entries_.size()) * kEntryBytes > memory_.limit()) {
     ForgetIdlest("the proxy needed its memory for other transactions (max-transaction-bytes)");
@@ -162,7 +162,7 @@ void Transactions::Trim() {
 }
 
 bool Transactions::AnyUsedSince(MonotonicTime time) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   for (auto entry = entries_.rbegin(); entry != entries_.rend() && entry->used >= time; ++entry) {
     if (entry->transaction->IsOpen()) return true;
   }
@@ -177,7 +177,7 @@ bool Transactions::Counts::AddOutcome(const Transaction& transaction) {
 }
 
 Transactions::Counts Transactions::Count() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   Counts counts = counts_;
   for (const Entry& entry : entries_) {
     if (!counts.AddOutcome(*entry.transaction)) counts.open.push_back(entry.transaction->id().session());
@@ -189,7 +189,7 @@ void Transactions::SweepLater() {
   static constexpr std::chrono::seconds kPause{5};
   environment_.calls->timer->After(kPause, [this, asked = environment_.calls->clock->Now()] {
     const MonotonicTime now = environment_.calls->clock->Now();
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     while (!entries_.empty() && now - entries_.front().used > kTransactionLifetime + kPause)
       ForgetIdlest("it was open for too long");
     sweeps_ = !entries_.empty() && now - asked > kPause / 2;  // a timer that has stopped calls at once

@@ -5,10 +5,10 @@
 #include <list>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/mutex.h"
 #include "proxy/transaction/shard_times.h"
 #include "proxy/transaction/transaction.h"
 
@@ -69,21 +69,20 @@ class Transactions {
   using Entries = std::list<Entry>;
 
   void Recover(const frames::Call& call, const v1::RecoveryToken& token, frames::Done done);
-  // REQUIRES: mutex_
-  void ForgetIdlest(std::string_view why);
+  void ForgetIdlest(std::string_view why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void SweepLater();
 
   const StatementEnvironment& environment_;
   const TransactionSizes sizes_;
   Budget memory_;  // for changes
   ShardTimes shard_times_{&environment_};
-  std::mutex mutex_;
-  Entries entries_;  // the one that was idle longest comes first
-  absl::flat_hash_map<std::string, Entries::iterator> by_session_;
-  Counts counts_;  // without the outcomes of entries_
-  bool sweeps_ = false;
-  std::map<std::pair<CollectionId, size_t>, std::weak_ptr<Turns>> turns_;
-  size_t most_turns_ = 0;  // before the unused ones are removed
+  Mutex mutex_;
+  Entries entries_ ABSL_GUARDED_BY(mutex_);  // the one that was idle longest comes first
+  absl::flat_hash_map<std::string, Entries::iterator> by_session_ ABSL_GUARDED_BY(mutex_);
+  Counts counts_ ABSL_GUARDED_BY(mutex_);  // without the outcomes of entries_
+  bool sweeps_ ABSL_GUARDED_BY(mutex_) = false;
+  std::map<std::pair<CollectionId, size_t>, std::weak_ptr<Turns>> turns_ ABSL_GUARDED_BY(mutex_);
+  size_t most_turns_ ABSL_GUARDED_BY(mutex_) = 0;  // before the unused ones are removed
 };
 
 }  // namespace terrane::proxy

@@ -3,9 +3,9 @@
 
 #include <functional>
 #include <list>
-#include <mutex>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/runtime/timer.h"
 
 namespace terrane::proxy {
@@ -19,14 +19,14 @@ class Turns {
   // Calls `then` when the operations before it have called Pass; during this call if there are none.
   template <typename Then>
   void Take(Then then) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (std::exchange(taken_, true)) return waiting_.push_back(std::move(then));
     lock.unlock();
     then();
   }
 
   void Pass() {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     taken_ = !waiting_.empty();
     if (!taken_) return;
     std::function<void()> next = std::move(waiting_.front());
@@ -37,9 +37,9 @@ class Turns {
 
  private:
   Timer& timer_;
-  std::mutex mutex_;
-  bool taken_ = false;
-  std::list<std::function<void()>> waiting_;
+  Mutex mutex_;
+  bool taken_ ABSL_GUARDED_BY(mutex_) = false;
+  std::list<std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::proxy

@@ -1,10 +1,10 @@
 #include "proxy/write/first_match.h"
 
-#include <mutex>
 #include <tuple>
 #include <utility>
 
 #include "cluster/routing/write_options.h"
+#include "common/base/mutex.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
 #include "proxy/route/key_order.h"
@@ -14,6 +14,12 @@ namespace terrane::proxy {
 namespace {
 
 using FirstMatch = v1::ShardFindFirstResponse;
+
+// The first match among the answers so far.
+struct BestMatch {
+  Mutex mutex;
+  FirstMatch first ABSL_GUARDED_BY(mutex);
+};
 
 bool Precedes(const FirstMatch& a, const FirstMatch& b) {
   if (!a.has_first() || !b.has_first()) return a.has_first();
@@ -32,24 +38,24 @@ Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const v1
   *request.mutable_retry() = context.RetryOf(statement);
   request.set_now_ms(statement.now_ms());
   *request.mutable_search() = statement.search();
-  std::mutex mutex;
-  FirstMatch first;
+  BestMatch best;
   const auto walk =
       WalkInKeyOrder({context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }},
                      std::move(pieces), kFindFirst, std::move(request), [&](FirstMatch& page) {
-                       const std::lock_guard lock(mutex);
-                       if (Precedes(page, first)) first.Swap(&page);
+                       const MutexLock lock(best.mutex);
+                       if (Precedes(page, best.first)) best.first.Swap(&page);
                      });
   for (bool goes_on = true; goes_on;) {
     TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page,
                                 co_await Callback<absl::StatusOr<WalkPage>>([&](auto then) { walk->Next(then); }));
-    const std::lock_guard lock(mutex);
-    const bool is_known = page.rest && statement.sort().empty() && first.has_first() &&
-                          (first.changed() || first.first().shard_key() < page.rest->range.min);
+    const MutexLock lock(best.mutex);
+    const bool is_known = page.rest && statement.sort().empty() && best.first.has_first() &&
+                          (best.first.changed() || best.first.first().shard_key() < page.rest->range.min);
     goes_on = !page.is_last && !is_known;
   }
   walk->Stop();
-  co_return std::move(first);
+  best.mutex.AssumeHeld();  // a stopped walk passes on no answers
+  co_return std::move(best.first);
 }
 
 KeyRange KeysOfOne(const std::string& shard_key) {

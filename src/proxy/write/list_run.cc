@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <atomic>
-#include <mutex>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
 #include "proxy/write/all_matches.h"
@@ -46,6 +46,7 @@ class ListRun {
       }
       is_repeating_ = false;
     }
+    AssumeNoLaneRuns();
     const auto ended = static_cast<size_t>(std::ranges::find(has_ended_, 0) - has_ended_.begin());
     outcomes_.resize(std::min(first_ + ended, end_));
     answer_.is_out_of_time = outcomes_.size() < list_.statements.size() && !has_stopped_;
@@ -57,6 +58,9 @@ class ListRun {
   }
 
  private:
+  // Tells the lock analysis that the caller is alone with the guarded fields.
+  void AssumeNoLaneRuns() const ABSL_ASSERT_EXCLUSIVE_LOCK(mutex_) {}
+
   // Whether the client should send the whole write again.
   bool MayPassAgain(const absl::Status& error) const {
     return list_.retry && (absl::IsUnavailable(error) || absl::IsDeadlineExceeded(error));
@@ -64,7 +68,7 @@ class ListRun {
 
   // Whether another statement may begin. The first one always may; otherwise a list might never end.
   bool GoesOn() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (has_stopped_ || (list_.is_timed && MayPassAgain(refusal_))) return false;
     return !list_.is_timed || !has_ended_any_ || is_repeating_ || context_.clock().Now() < answer_by_;
   }
@@ -141,6 +145,7 @@ class ListRun {
     keeps_order_ = list_.ordered || left.size() == 1 || std::ranges::any_of(left, takes_values);
     if (keeps_order_) {
       co_await RunLane(std::move(left));
+      AssumeNoLaneRuns();
       const auto next = std::ranges::find(has_ended_, 0);
       if (next == has_ended_.end()) co_return true;
       const auto place = static_cast<size_t>(next - has_ended_.begin());
@@ -201,7 +206,7 @@ class ListRun {
 
   WriteContext ContextFor(const Write& write) {
     WriteContext context = context_;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     // Otherwise one statement after the other would wait for a dead shard.
     if (refusal_.ok()) context.SetPatience(*list_.statements[first_ + PlaceOf(write)].search);
     return context;
@@ -282,7 +287,7 @@ class ListRun {
     const size_t index = first_ + PlaceOf(write);
     if (status.ok() && list_.wants_ids && write.inserts()) outcome.inserted_id = IdOf(write.statement.update());
     has_ended_[PlaceOf(write)] = 1;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     has_ended_any_ = true;
     if (!status.ok() && list_.ordered) {
       has_stopped_ = true;
@@ -313,11 +318,11 @@ class ListRun {
   // The window repeats statements that may have been applied. A later call might give them other RetryIds.
   std::atomic<bool> is_repeating_ = false;
 
-  std::mutex mutex_;  // guards the fields below while several lanes run
-  bool has_ended_any_ = false;
-  bool has_stopped_ = false;  // an ordered statement has failed
-  size_t end_ = SIZE_MAX;     // after that one
-  absl::Status refusal_;      // preferably one that may pass again
+  Mutex mutex_;  // needed only while several lanes run
+  bool has_ended_any_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_stopped_ ABSL_GUARDED_BY(mutex_) = false;  // an ordered statement has failed
+  size_t end_ ABSL_GUARDED_BY(mutex_) = SIZE_MAX;     // after that one
+  absl::Status refusal_ ABSL_GUARDED_BY(mutex_);      // preferably one that may pass again
 };
 
 }  // namespace
