@@ -3,10 +3,10 @@
 
 #include <algorithm>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 #include <string>
 #include <vector>
+
+#include "common/base/mutex.h"
 
 namespace terrane {
 
@@ -20,24 +20,24 @@ class CallCounter {
     return std::ranges::any_of(prefixes_, [&](const std::string& prefix) { return method.starts_with(prefix); });
   }
   void Begin() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     ++running_;
   }
   void End() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (--running_ == 0) none_.notify_all();
   }
   // Waits until no call is running. False: some still are after `limit`.
   bool AwaitNone(std::chrono::milliseconds limit) {
-    std::unique_lock lock(mutex_);
-    return none_.wait_for(lock, limit, [this] { return running_ == 0; });
+    MutexLock lock(mutex_);
+    return none_.wait_for(lock, limit, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return running_ == 0; });
   }
 
  private:
   const std::vector<std::string> prefixes_;
-  std::mutex mutex_;
-  std::condition_variable none_;
-  int running_ = 0;
+  Mutex mutex_;
+  ConditionVariable none_;
+  int running_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane

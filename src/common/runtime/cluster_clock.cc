@@ -37,29 +37,30 @@ WallTime ClusterClock::Wall() const {
 }
 
 ClockTrust ClusterClock::Look() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   trust_.Look(ZeroOfClock(machine_), machine_.Now());
   trusted_zero_ = trust_.TrustedZero();
   return trust_;
 }
 
 void ClusterClock::Hear(const ClockVerdict& verdict, std::chrono::milliseconds error, MonotonicTime voted) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   trust_.Hear(verdict, error, voted);
   trusted_zero_ = trust_.TrustedZero();
   answered_.notify_all();
 }
 
 void ClusterClock::HearOfNoJudge() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   trust_.HearOfNoJudge();
   answered_.notify_all();
 }
 
 void ClusterClock::AwaitFirstAnswer() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (!patient_until_) patient_until_ = std::chrono::steady_clock::now() + kPatience;
-  answered_.wait_until(lock, *patient_until_, [this] { return trust_.HasAnswer(); });
+  answered_.wait_until(lock, *patient_until_,
+                       [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return trust_.HasAnswer(); });
 }
 
 }  // namespace terrane

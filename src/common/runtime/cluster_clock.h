@@ -4,10 +4,9 @@
 
 #include <atomic>
 #include <chrono>
-#include <condition_variable>
-#include <mutex>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/runtime/clock_trust.h"
 
 namespace terrane {
@@ -39,10 +38,10 @@ class ClusterClock final : public Clock {
 
  private:
   const Clock& machine_;
-  std::mutex mutex_;
-  std::condition_variable answered_;
-  ClockTrust trust_;
-  std::optional<std::chrono::steady_clock::time_point> patient_until_;
+  Mutex mutex_;
+  ConditionVariable answered_;
+  ClockTrust trust_ ABSL_GUARDED_BY(mutex_);
+  std::optional<std::chrono::steady_clock::time_point> patient_until_ ABSL_GUARDED_BY(mutex_);
   std::atomic<WallTime> trusted_zero_;
 };
 

@@ -19,7 +19,7 @@ KnownEndpoints::KnownEndpoints(std::vector<std::string> configured, std::filesys
 }
 
 std::vector<std::string> KnownEndpoints::All() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::vector<std::string> all = learned_;
   for (const std::string& endpoint : configured_) {
     if (std::find(all.begin(), all.end(), endpoint) == all.end()) all.push_back(endpoint);
@@ -28,12 +28,12 @@ std::vector<std::string> KnownEndpoints::All() const {
 }
 
 std::vector<std::string> KnownEndpoints::Present() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return learned_.empty() ? configured_ : learned_;
 }
 
 bool KnownEndpoints::Learn(std::vector<std::string> endpoints) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (endpoints.empty() || endpoints == learned_) return false;
   learned_ = std::move(endpoints);
   if (file_.empty()) return true;

@@ -2,9 +2,10 @@
 #pragma once
 
 #include <filesystem>
-#include <mutex>
 #include <string>
 #include <vector>
+
+#include "common/base/mutex.h"
 
 namespace terrane {
 
@@ -25,8 +26,8 @@ class KnownEndpoints {
  private:
   const std::vector<std::string> configured_;
   const std::filesystem::path file_;
-  mutable std::mutex mutex_;
-  std::vector<std::string> learned_;
+  mutable Mutex mutex_;
+  std::vector<std::string> learned_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane

@@ -3,11 +3,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 namespace terrane {
 
@@ -18,7 +18,7 @@ class LineLimit {
 
   // nullopt: leave this line out. Otherwise how many were left out since the last line.
   std::optional<int64_t> Take(MonotonicTime now) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (now >= second_ends_) {
       second_ends_ = now + std::chrono::seconds(1);
       lines_ = 0;
@@ -29,10 +29,10 @@ class LineLimit {
   }
 
  private:
-  std::mutex mutex_;
-  MonotonicTime second_ends_{0};
-  int64_t lines_ = 0;
-  int64_t left_out_ = 0;
+  Mutex mutex_;
+  MonotonicTime second_ends_ ABSL_GUARDED_BY(mutex_){0};
+  int64_t lines_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t left_out_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane

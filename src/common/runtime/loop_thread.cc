@@ -5,12 +5,12 @@
 namespace terrane {
 
 void LoopThread::Poke() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (!std::exchange(poked_, true)) wake_.notify_all();
 }
 
 void LoopThread::BeginStop() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   stopping_ = true;
   wake_.notify_all();
 }
@@ -21,24 +21,24 @@ void LoopThread::Stop() {
 }
 
 bool LoopThread::stopping() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return stopping_;
 }
 
 bool LoopThread::Pause(std::chrono::nanoseconds time) {
-  std::unique_lock lock(mutex_);
-  wake_.wait_for(lock, time, [this] { return stopping_ || poked_; });
+  MutexLock lock(mutex_);
+  wake_.wait_for(lock, time, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_ || poked_; });
   was_poked_ = std::exchange(poked_, false);
   return !stopping_;
 }
 
 bool LoopThread::Sleep(std::chrono::nanoseconds time) {
-  std::unique_lock lock(mutex_);
-  return !wake_.wait_for(lock, time, [this] { return stopping_; });
+  MutexLock lock(mutex_);
+  return !wake_.wait_for(lock, time, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
 }
 
 bool LoopThread::IsCalled() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return stopping_ || poked_;
 }
 

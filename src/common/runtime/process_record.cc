@@ -16,12 +16,12 @@ ProcessRecord& ProcessRecord::OfProcess() {
 }
 
 void ProcessRecord::SetSettings(std::vector<std::string> settings) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   settings_ = std::move(settings);
 }
 
 std::vector<std::string> ProcessRecord::Settings() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return settings_;
 }
 
@@ -33,19 +33,19 @@ void ProcessRecord::AddLogLine(std::string_view level, std::string_view line) {
   while (length > 0 && length < line.size() && (static_cast<unsigned char>(line[length]) & 0xC0U) == 0x80U) --length;
   std::string whole = StrCat("time=", absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::Now(), absl::UTCTimeZone()),
                              " level=", level, " ", line.substr(0, length));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (lines_.size() == kLinesKept) lines_.pop_front();
   lines_.push_back(std::move(whole));
   ++written_;
 }
 
 int64_t ProcessRecord::LinesWritten() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return written_;
 }
 
 std::vector<std::string> ProcessRecord::LogLines() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return {lines_.begin(), lines_.end()};
 }
 

@@ -4,10 +4,11 @@
 
 #include <cstdint>
 #include <deque>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "common/base/mutex.h"
 
 namespace terrane {
 
@@ -27,10 +28,10 @@ class ProcessRecord {
   int64_t LinesWritten() const;
 
  private:
-  mutable std::mutex mutex_;
-  std::vector<std::string> settings_;
-  std::deque<std::string> lines_;
-  int64_t written_ = 0;
+  mutable Mutex mutex_;
+  std::vector<std::string> settings_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::string> lines_ ABSL_GUARDED_BY(mutex_);
+  int64_t written_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane

@@ -4,8 +4,8 @@
 
 #include <array>
 #include <memory>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "common/runtime/core_stripes.h"
 
 namespace terrane {
@@ -18,7 +18,7 @@ class Published {
 
   std::shared_ptr<T> Get() const {
     auto& stripe = stripes_[Stripes::OfThisCore()];
-    const std::lock_guard lock(stripe.mutex);
+    const MutexLock lock(stripe.mutex);
     return stripe.value;
   }
 

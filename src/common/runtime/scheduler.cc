@@ -1,11 +1,10 @@
 #include "common/runtime/scheduler.h"
 
-#include <condition_variable>
 #include <ctime>
 #include <map>
-#include <mutex>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/runtime/long_turns.h"
 #include "common/runtime/machine_cores.h"
 
@@ -27,15 +26,14 @@ struct TurnsOfProcess {
     static auto* const turns = new TurnsOfProcess;
     return *turns;
   }
-  // REQUIRES: mutex
-  void Grant() {
+  void Grant() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex) {
     for (const LongTurns::Request request : order.Grant(Clock::System()->Now())) wakes.at(request).notify_one();
   }
 
-  std::mutex mutex;
-  LongTurns order{CoresForThisProcess()};
-  std::map<LongTurns::Request, std::condition_variable> wakes;
-  std::chrono::nanoseconds waited{0};
+  Mutex mutex;
+  LongTurns order ABSL_GUARDED_BY(mutex){CoresForThisProcess()};
+  std::map<LongTurns::Request, ConditionVariable> wakes ABSL_GUARDED_BY(mutex);
+  std::chrono::nanoseconds waited ABSL_GUARDED_BY(mutex){0};
 };
 
 }  // namespace
@@ -51,7 +49,7 @@ class Scheduler::RunningTask {
     of_thread = nullptr;
     if (request_ == 0) return;
     TurnsOfProcess& turns = TurnsOfProcess::Get();
-    const std::lock_guard lock(turns.mutex);
+    const MutexLock lock(turns.mutex);
     turns.order.Leave(request_, TakeWorked());
     turns.wakes.erase(request_);
     turns.Grant();
@@ -73,7 +71,7 @@ class Scheduler::RunningTask {
   void GiveUpTurn() {
     if (request_ == 0) return;
     TurnsOfProcess& turns = TurnsOfProcess::Get();
-    const std::lock_guard lock(turns.mutex);
+    const MutexLock lock(turns.mutex);
     turns.order.Rest(request_, TakeWorked());
     turns.Grant();
     next_look_ = {};
@@ -91,9 +89,9 @@ class Scheduler::RunningTask {
   void Await(uint32_t user, MonotonicTime latest, const std::function<bool()>& cancelled) {
     const MonotonicTime asked = Clock::System()->Now();
     TurnsOfProcess& turns = TurnsOfProcess::Get();
-    std::unique_lock lock(turns.mutex);
+    MutexLock lock(turns.mutex);
     if (request_ == 0) request_ = turns.order.Enter(user);
-    std::condition_variable& wake = turns.wakes[request_];
+    ConditionVariable& wake = turns.wakes[request_];
     turns.order.Ask(request_, TakeWorked());
     for (turns.Grant(); turns.order.Waits(request_); turns.Grant()) {
       if (Clock::System()->Now() >= latest || (cancelled && cancelled())) {
@@ -144,7 +142,7 @@ std::chrono::nanoseconds Scheduler::Waited() {
 
 Scheduler::Figures Scheduler::Count() {
   TurnsOfProcess& turns = TurnsOfProcess::Get();
-  const std::lock_guard lock(turns.mutex);
+  const MutexLock lock(turns.mutex);
   return {.long_requests = std::ssize(turns.wakes), .waited = turns.waited};
 }
 

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <atomic>
-#include <condition_variable>
 #include <memory>
-#include <mutex>
+
+#include "common/base/mutex.h"
 
 namespace terrane {
 namespace {
@@ -18,14 +18,14 @@ class SharedWork {
     size_t done = 0;
     for (size_t next = next_++; next < count_; next = next_++, ++done) work_(next);
     if (done == 0 || left_.fetch_sub(done) != done) return;
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     has_ended_ = true;
     lock.unlock();
     ended_.notify_one();
   }
   void Await() {
-    std::unique_lock lock(mutex_);
-    ended_.wait(lock, [this] { return has_ended_; });
+    MutexLock lock(mutex_);
+    ended_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return has_ended_; });
   }
 
  private:
@@ -33,9 +33,9 @@ class SharedWork {
   const absl::FunctionRef<void(size_t)> work_;
   std::atomic<size_t> next_{0};
   std::atomic<size_t> left_;
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  bool has_ended_ = false;
+  Mutex mutex_;
+  ConditionVariable ended_;
+  bool has_ended_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 void Divide(Executor* pool, size_t count, size_t helpers, bool takes_part, absl::FunctionRef<void(size_t)> work) {

@@ -28,7 +28,7 @@ ThreadStarter& ThreadStarter::OfProcess() {
 
 void ThreadStarter::Post(std::function<void()> job) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     jobs_.push_back(std::move(job));
   }
   wake_.notify_one();
@@ -36,9 +36,9 @@ void ThreadStarter::Post(std::function<void()> job) {
 
 void ThreadStarter::Run() {
   pthread_setname_np(pthread_self(), "starter");
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    wake_.wait(lock, [this] { return !jobs_.empty(); });
+    wake_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return !jobs_.empty(); });
     const std::function<void()> job = std::move(jobs_.front());
     jobs_.pop_front();
     lock.unlock();

@@ -2,10 +2,10 @@
 // raise it again. So a background thread must not start a worker itself.
 #pragma once
 
-#include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
+
+#include "common/base/mutex.h"
 
 namespace terrane {
 
@@ -22,9 +22,9 @@ class ThreadStarter {
   ThreadStarter() = default;
   void Run();
 
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::deque<std::function<void()>> jobs_;
+  Mutex mutex_;
+  ConditionVariable wake_;
+  std::deque<std::function<void()>> jobs_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane

@@ -81,7 +81,7 @@ class Exchange {
 std::optional<BlockingClient::Idle> BlockingClient::Connection(MonotonicTime deadline) {
   const MonotonicTime now = Clock::System()->Now();
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     while (!idle_.empty()) {
       Idle last = std::move(idle_.back());
       idle_.pop_back();
@@ -92,7 +92,7 @@ std::optional<BlockingClient::Idle> BlockingClient::Connection(MonotonicTime dea
   absl::StatusOr<Stream> made =
       OpenStream(options_.address, options_.tls.get(), options_.host, {std::min(deadline, now + kConnects)});
   if (made.ok()) return Idle{std::move(made.value()), now, nullptr};
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   try_again_ = Clock::System()->Now() + PauseAfter(made.status());
   return std::nullopt;
 }
@@ -133,7 +133,7 @@ std::optional<BlockingClient::Answer> BlockingClient::Call(uint16_t method,
   result.resent = answer->number;
   if (answer->time != 0 && options_.hybrid_clock != nullptr) options_.hybrid_clock->ObserveForeign(answer->time);
   const MonotonicTime now = Clock::System()->Now();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   idle_.push_back({std::move(connection->stream), now, options.token});
   while (now - idle_.front().since > kKept) idle_.pop_front();
   return result;

@@ -7,13 +7,13 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "net/frames/stream.h"
 #include "net/frames/tls.h"
 
@@ -54,9 +54,9 @@ class BlockingClient {
   std::optional<Idle> Connection(MonotonicTime deadline);
 
   const Options options_;
-  std::mutex mutex_;
-  std::deque<Idle> idle_;       // the last is used first
-  MonotonicTime try_again_{0};  // not before
+  Mutex mutex_;
+  std::deque<Idle> idle_ ABSL_GUARDED_BY(mutex_);       // the last is used first
+  MonotonicTime try_again_ ABSL_GUARDED_BY(mutex_){0};  // not before
 };
 
 }  // namespace terrane::frames

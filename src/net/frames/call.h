@@ -6,13 +6,13 @@
 #include <chrono>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <utility>
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/search_work.h"
 
 namespace terrane::frames {
@@ -76,15 +76,15 @@ class Call {
   uint64_t write_time() const { return write_time_.load(); }
   // What shards have read for the call.
   void AddWork(SearchWork work) const {
-    std::lock_guard lock(work_mutex_);
+    MutexLock lock(work_mutex_);
     work_.Add(std::move(work));
   }
   SearchWork work() const {
-    std::lock_guard lock(work_mutex_);
+    MutexLock lock(work_mutex_);
     return work_;
   }
   SearchWork TakeWork() const {
-    std::lock_guard lock(work_mutex_);
+    MutexLock lock(work_mutex_);
     return std::exchange(work_, {});
   }
 
@@ -135,8 +135,8 @@ class Call {
   std::atomic<bool> cancelled_{false};
   mutable std::atomic<int64_t> resent_{0};
   mutable std::atomic<uint64_t> write_time_{0};
-  mutable std::mutex work_mutex_;
-  mutable SearchWork work_;
+  mutable Mutex work_mutex_;
+  mutable SearchWork work_ ABSL_GUARDED_BY(work_mutex_);
   mutable std::shared_ptr<Attachment> attachment_;
   mutable std::shared_ptr<WriteWatch> write_watch_;
   mutable Waivers waivers_;

@@ -1,11 +1,11 @@
 #include "net/frames/clients.h"
 
-#include <condition_variable>
-#include <mutex>
 #include <utility>
 
 #include "common/base/endpoint.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/runtime/countdown.h"
 #include "net/frames/client_connection.h"
 #include "net/frames/inner_peer.h"
 #include "net/frames/sockets.h"
@@ -31,21 +31,17 @@ Clients::Clients(Options options) : options_(std::move(options)), connecting_("c
 void Clients::Stop() {
   if (std::exchange(stopped_, true)) return;
   connecting_.Stop();
-  std::mutex mutex;
-  std::condition_variable done;
-  size_t left = loops_.size();
+  Countdown left(loops_.size());
   for (const auto& of : loops_) {
     of->loop->Post([&, of = of.get()] {
       of->stopped = true;
       for (auto& [endpoint, server] : std::exchange(of->servers, {})) {
         if (server.leave) server.leave();
       }
-      std::lock_guard lock(mutex);
-      if (--left == 0) done.notify_one();
+      left.EndOne();
     });
   }
-  std::unique_lock lock(mutex);
-  done.wait(lock, [&] { return left == 0; });
+  left.Await();
 }
 
 std::shared_ptr<Peer> Clients::Find(const std::string& endpoint) {
@@ -97,16 +93,17 @@ Travel Clients::TravelTo(const Server& server) {
 
 std::map<std::string, Travel> Clients::Travels(MonotonicTime until) const {
   struct Answers {
-    std::mutex mutex;
-    std::condition_variable complete;
-    size_t missing;
-    std::map<std::string, Travel> travels;
+    explicit Answers(size_t loops) : missing(loops) {}
+
+    Mutex mutex;
+    ConditionVariable complete;
+    size_t missing ABSL_GUARDED_BY(mutex);
+    std::map<std::string, Travel> travels ABSL_GUARDED_BY(mutex);
   };
-  const auto answers = std::make_shared<Answers>();
-  answers->missing = loops_.size();
+  const auto answers = std::make_shared<Answers>(loops_.size());
   for (const auto& of : loops_) {
     of->loop->Post([answers, of = of.get()] {
-      std::lock_guard lock(answers->mutex);
+      MutexLock lock(answers->mutex);
       for (const auto& [endpoint, server] : of->servers) {
         Travel& known = answers->travels[endpoint];
         Travel travel = TravelTo(server);
@@ -120,8 +117,9 @@ std::map<std::string, Travel> Clients::Travels(MonotonicTime until) const {
       if (--answers->missing == 0) answers->complete.notify_one();
     });
   }
-  std::unique_lock lock(answers->mutex);
-  answers->complete.wait_for(lock, until - Clock::System()->Now(), [&] { return answers->missing == 0; });
+  MutexLock lock(answers->mutex);
+  answers->complete.wait_for(lock, until - Clock::System()->Now(),
+                             [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(answers->mutex) { return answers->missing == 0; });
   return answers->travels;
 }
 

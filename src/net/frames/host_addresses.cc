@@ -7,14 +7,13 @@
 
 #include <algorithm>
 #include <array>
-#include <condition_variable>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <thread>
 #include <utility>
 
 #include "common/base/endpoint.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 
 namespace terrane::frames {
@@ -51,12 +50,12 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
   State(LookUp look_up, const Clock* clock) : look_up_(std::move(look_up)), clock_(*clock) {}
 
   std::shared_ptr<const List> Known(const std::string& host, std::chrono::seconds max_age) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return Use(host, max_age).addresses;
   }
 
   absl::StatusOr<std::shared_ptr<const List>> Await(const std::string& host, MonotonicTime until) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const Host& known = Use(host, kWhileUnconnected);
     answered_.wait_for(lock, until - clock_.Now(), [&] { return known.addresses != nullptr || !known.is_asked; });
     if (known.addresses != nullptr) return known.addresses;
@@ -67,7 +66,7 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
   std::string Trouble() {
     constexpr std::chrono::seconds kSilent(3);
     constexpr std::chrono::seconds kLately(10);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const MonotonicTime now = clock_.Now();
     for (const auto& [name, host] : hosts_) {
       if (host.addresses == nullptr) continue;
@@ -87,8 +86,7 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
     bool is_asked = false;
   };
 
-  // REQUIRES: mutex_
-  const Host& Use(const std::string& name, std::chrono::seconds max_age) {
+  const Host& Use(const std::string& name, std::chrono::seconds max_age) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     Host& host = hosts_[name];
     if (host.is_asked || clock_.Now() < host.answered + max_age) return host;
     host.is_asked = true;
@@ -103,7 +101,7 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
 
   void Work() {
     pthread_setname_np(pthread_self(), "look-up");
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     while (!waiting_.empty()) {
       const std::string name = std::move(waiting_.front());
       waiting_.pop_front();
@@ -124,11 +122,11 @@ class HostAddresses::State : public std::enable_shared_from_this<State> {
 
   const LookUp look_up_;
   const Clock& clock_;
-  std::mutex mutex_;
-  std::condition_variable answered_;
-  std::map<std::string, Host> hosts_;
-  std::deque<std::string> waiting_;  // first those without a connection
-  int threads_ = 0;
+  Mutex mutex_;
+  ConditionVariable answered_;
+  std::map<std::string, Host> hosts_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::string> waiting_ ABSL_GUARDED_BY(mutex_);  // first those without a connection
+  int threads_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 bool HasHostName(std::string_view endpoint) {

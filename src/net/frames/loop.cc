@@ -40,7 +40,7 @@ Loop* Loop::Current() {
 
 void Loop::Post(std::function<void()> task) {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     tasks_.push_back(std::move(task));
   }
   if (!sleeping_.exchange(false)) return;
@@ -91,7 +91,7 @@ void Loop::RunAlarms() {
 
 int Loop::TimeToWait() {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!tasks_.empty()) return 0;
   }
   if (!at_round_end_.empty()) return 0;
@@ -103,7 +103,7 @@ int Loop::TimeToWait() {
 void Loop::RunTasks() {
   std::vector<std::function<void()>> tasks;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     tasks.swap(tasks_);
   }
   for (const std::function<void()>& task : tasks) task();

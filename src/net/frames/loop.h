@@ -5,13 +5,13 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <thread>
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 struct epoll_event;
 
@@ -90,9 +90,9 @@ class Loop {
 
   const int epoll_;
   const int wake_;  // an eventfd
-  std::mutex mutex_;
-  std::vector<std::function<void()>> tasks_;  // guarded by mutex_
-  std::atomic<bool> sleeping_{false};         // it waits for sockets, and must be woken for a task
+  Mutex mutex_;
+  std::vector<std::function<void()>> tasks_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<bool> sleeping_{false};  // it waits for sockets, and must be woken for a task
   std::atomic<bool> stopping_{false};
   std::vector<Watched> watched_;  // by socket
   std::vector<std::shared_ptr<Watcher>> at_round_end_;

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "absl/cleanup/cleanup.h"
+#include "common/runtime/countdown.h"
 #include "net/frames/frame.h"
 #include "net/frames/server_connection.h"
 
@@ -105,18 +106,13 @@ class Server::Listener final : public Loop::Watcher, public std::enable_shared_f
   void OnTime() override { loop_.Change(fd_, EPOLLIN); }
   // Returns when the port is free.
   void Stop() {
-    std::mutex mutex;
-    std::condition_variable done;
-    bool stopped = false;
+    Countdown stopped(1);
     loop_.Post([&] {
       loop_.Forget(fd_);
       shutdown(fd_, SHUT_RDWR);
-      std::lock_guard lock(mutex);
-      stopped = true;
-      done.notify_one();
+      stopped.EndOne();
     });
-    std::unique_lock lock(mutex);
-    done.wait(lock, [&] { return stopped; });
+    stopped.Await();
   }
   int fd() const { return fd_; }
   Loop& loop() { return loop_; }
@@ -147,7 +143,7 @@ Server::~Server() {
 
 void Server::Serve(int fd, bool encrypted) {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (stopped_) {
       close(fd);
       return;
@@ -165,7 +161,7 @@ void Server::Serve(int fd, bool encrypted) {
 }
 
 bool Server::Welcome(Loop* loop, const std::shared_ptr<Guest>& guest) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (stopped_) return false;
   // Clears the list of those that have left each time it has doubled.
   if (guests_.size() >= 2 * present_) {
@@ -177,43 +173,39 @@ bool Server::Welcome(Loop* loop, const std::shared_ptr<Guest>& guest) {
 }
 
 bool Server::BeginRequest() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (stopping_) return false;
   ++running_;
   return true;
 }
 
 void Server::EndRequest() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (--running_ == 0) ended_.notify_all();
 }
 
 void Server::ForEach(void (Guest::*function)()) {
   std::vector<std::pair<Loop*, std::weak_ptr<Guest>>> guests;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     guests = guests_;
   }
-  std::mutex mutex;
-  std::condition_variable done;
-  size_t left = guests.size();
+  Countdown left(guests.size());
   for (const auto& [loop, guest] : guests) {
     loop->Post([&, guest = guest] {
       if (const std::shared_ptr<Guest> present = guest.lock()) (present.get()->*function)();
-      std::lock_guard lock(mutex);
-      if (--left == 0) done.notify_one();
+      left.EndOne();
     });
   }
-  std::unique_lock lock(mutex);
-  done.wait(lock, [&] { return left == 0; });
+  left.Await();
 }
 
 void Server::Shutdown(MonotonicTime until) {
   for (const auto& listener : std::exchange(listeners_, {})) listener->Stop();
   {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     stopping_ = true;
-    const auto none = [this] { return running_ == 0; };
+    const auto none = [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return running_ == 0; };
     if (!ended_.wait_for(lock, until - Clock::System()->Now(), none)) {
       lock.unlock();
       ForEach(&Guest::CancelAll);

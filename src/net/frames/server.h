@@ -3,13 +3,12 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "common/runtime/call_counter.h"
 #include "net/frames/gate.h"
 #include "net/frames/loop.h"
@@ -78,13 +77,13 @@ class Server {
 
   const ServerOptions options_;
   std::vector<std::shared_ptr<Listener>> listeners_;
-  std::mutex mutex_;
-  std::condition_variable ended_;
-  int running_ = 0;
-  bool stopping_ = false;
-  bool stopped_ = false;
-  std::vector<std::pair<Loop*, std::weak_ptr<Guest>>> guests_;  // also some that have left
-  size_t present_ = 16;                                         // of them, when the list was last cleared
+  Mutex mutex_;
+  ConditionVariable ended_;
+  int running_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<std::pair<Loop*, std::weak_ptr<Guest>>> guests_ ABSL_GUARDED_BY(mutex_);  // also some that have left
+  size_t present_ ABSL_GUARDED_BY(mutex_) = 16;  // of them, when the list was last cleared
 };
 
 }  // namespace terrane::frames

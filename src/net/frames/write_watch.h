@@ -3,10 +3,11 @@
 
 #include <atomic>
 #include <chrono>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
+
+#include "common/base/mutex.h"
 
 namespace terrane::frames {
 
@@ -24,19 +25,19 @@ class WriteWatch {
   bool gave_up() const { return gave_up_; }
 
   void NoteWritten(const std::string& shard) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     shards_.insert(shard);
   }
   std::set<std::string> shards() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return shards_;
   }
 
  private:
   const std::optional<std::chrono::milliseconds> patience_;
   std::atomic<bool> gave_up_{false};
-  mutable std::mutex mutex_;
-  std::set<std::string> shards_;
+  mutable Mutex mutex_;
+  std::set<std::string> shards_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::frames

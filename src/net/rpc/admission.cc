@@ -5,11 +5,11 @@
 #include <grpcpp/generic/async_generic_service.h>
 
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/strings/str_replace.h"
+#include "common/base/mutex.h"
 #include "net/rpc/credentials.h"
 
 namespace terrane::rpc {
@@ -67,13 +67,17 @@ class RequestNoters final : public grpc::experimental::ServerInterceptorFactoryI
 // gRPC hands out the certificate as text for each call, and parsing it would take longer than most calls.
 frames::Certificate SubjectOfPem(std::string_view pem) {
   constexpr size_t kMostKnown = 1024;
-  static std::mutex mutex;
-  static auto* known = new std::map<std::string, frames::Certificate, std::less<>>();
-  std::lock_guard lock(mutex);
-  if (const auto found = known->find(pem); found != known->end()) return found->second;
-  if (known->size() >= kMostKnown) known->clear();
+  struct Known {
+    Mutex mutex;
+    std::map<std::string, frames::Certificate, std::less<>> subjects ABSL_GUARDED_BY(mutex);
+  };
+  static auto& known = *new Known();
+  MutexLock lock(known.mutex);
+  if (const auto found = known.subjects.find(pem); found != known.subjects.end()) return found->second;
+  if (known.subjects.size() >= kMostKnown) known.subjects.clear();
   const std::optional<CertificateFacts> facts = FactsOf(pem);
-  return (*known)[std::string(pem)] = facts ? facts->subject : frames::Certificate{.holder = frames::Holder::kClient};
+  return known.subjects[std::string(pem)] =
+             facts ? facts->subject : frames::Certificate{.holder = frames::Holder::kClient};
 }
 
 void ReadOrigin(GuardedContext* context) {

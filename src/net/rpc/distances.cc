@@ -1,9 +1,8 @@
 #include "net/rpc/distances.h"
 
-#include <condition_variable>
 #include <map>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 #include "net/frames/sockets.h"
 #include "net/rpc/address_map.h"
@@ -25,7 +24,7 @@ class DistanceTable {
 
   Distance Known(const std::string& endpoint) {
     const MonotonicTime now = Clock::System()->Now();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     Entry& entry = entries_[endpoint];
     if (now >= entry.due && workers_.Post([this, endpoint] { Measure(endpoint); })) entry.due = MonotonicTime::max();
     return std::min(entry.last, entry.before);
@@ -33,9 +32,11 @@ class DistanceTable {
 
   void Await(const std::vector<std::string>& endpoints) {
     for (const std::string& endpoint : endpoints) Known(endpoint);
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     measured_.wait_for(lock, kLongestWaitForDistances, [&] {
-      return std::ranges::all_of(endpoints, [&](const std::string& one) { return entries_[one].was_tried; });
+      return std::ranges::all_of(endpoints, [&](const std::string& one) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return entries_[one].was_tried;
+      });
     });
   }
 
@@ -50,7 +51,7 @@ class DistanceTable {
   void Measure(const std::string& endpoint) {
     const absl::StatusOr<Distance> distance =
         frames::MeasureRoundTrip(MappedAddress(endpoint), {Clock::System()->Now() + kTimeToMeasure});
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     Entry& entry = entries_[endpoint];
     if (distance.ok()) entry.before = std::exchange(entry.last, *distance);
     entry.due = Clock::System()->Now() + (entry.before == kUnknownDistance ? kTimeToMeasure : kLifeOfADistance);
@@ -58,9 +59,9 @@ class DistanceTable {
     measured_.notify_all();
   }
 
-  std::mutex mutex_;
-  std::condition_variable measured_;
-  std::map<std::string, Entry> entries_;
+  Mutex mutex_;
+  ConditionVariable measured_;
+  std::map<std::string, Entry> entries_ ABSL_GUARDED_BY(mutex_);
   Executor workers_{"distances", kMeasurementsAtOnce};
 };
 

@@ -4,10 +4,10 @@
 #include <grpc/grpc_security.h>
 
 #include <map>
-#include <mutex>
 #include <tuple>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/rpc/renewing_tls.h"
 
@@ -46,7 +46,7 @@ class RenewingCredentials final : public grpc::ServerCredentials {
   // gRPC calls it before each handshake.
   static grpc_ssl_certificate_config_reload_status Fetch(void* self, grpc_ssl_server_certificate_config** config) {
     RenewingCredentials& credentials = *static_cast<RenewingCredentials*>(self);
-    std::lock_guard lock(credentials.mutex_);
+    MutexLock lock(credentials.mutex_);
     const std::shared_ptr<const TlsPem> pem = credentials.files_->Current();
     if (std::exchange(credentials.given_, pem) == pem) return GRPC_SSL_CERTIFICATE_CONFIG_RELOAD_UNCHANGED;
     const grpc_ssl_pem_key_cert_pair pair = {pem->key.c_str(), pem->certificate.c_str()};
@@ -56,17 +56,21 @@ class RenewingCredentials final : public grpc::ServerCredentials {
 
   const std::shared_ptr<RenewingTls> files_;
   const grpc_ssl_client_certificate_request_type request_;
-  std::mutex mutex_;
-  std::shared_ptr<const TlsPem> given_;
+  Mutex mutex_;
+  std::shared_ptr<const TlsPem> given_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Each watcher has a thread, so all channels with the same files share one. They live until the process ends.
 std::shared_ptr<grpc::experimental::CertificateProviderInterface> WatcherOf(const TlsFiles& tls) {
   using Watcher = grpc::experimental::FileWatcherCertificateProvider;
-  static std::mutex mutex;
-  static auto* watchers = new std::map<std::tuple<std::string, std::string, std::string>, std::shared_ptr<Watcher>>();
-  std::lock_guard lock(mutex);
-  std::shared_ptr<Watcher>& watcher = (*watchers)[{tls.certificate, tls.key, tls.ca}];
+  struct Watchers {
+    Mutex mutex;
+    std::map<std::tuple<std::string, std::string, std::string>, std::shared_ptr<Watcher>> by_files
+        ABSL_GUARDED_BY(mutex);
+  };
+  static auto& watchers = *new Watchers();
+  MutexLock lock(watchers.mutex);
+  std::shared_ptr<Watcher>& watcher = watchers.by_files[{tls.certificate, tls.key, tls.ca}];
   if (watcher == nullptr) {
     grpc_init();  // the watcher needs gRPC for as long as it lives
     watcher = std::make_shared<Watcher>(tls.key, tls.certificate, tls.ca, /*refresh_interval_sec=*/1);

@@ -46,14 +46,14 @@ bool PeerBindings::Expects(const frames::Certificate& certificate) const {
 void PeerBindings::NoteCall(const frames::Certificate& certificate, MonotonicTime now) {
   const bool has_kind = certificate.holder != frames::Holder::kUnnamed;
   if (!AwaitsBinding() || (has_kind ? own_.holder != frames::Holder::kUnnamed : Expects(certificate))) return;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   unexpected_ = has_kind ? own_.subject : certificate.subject;
   unexpected_at_ = now;
 }
 
 std::optional<std::string> PeerBindings::UnexpectedPeer(MonotonicTime now) const {
   constexpr std::chrono::seconds kLately(30);
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return AwaitsBinding() && now - unexpected_at_ < kLately ? unexpected_ : std::nullopt;
 }
 

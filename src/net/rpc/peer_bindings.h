@@ -8,7 +8,6 @@
 
 #include <atomic>
 #include <filesystem>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,6 +15,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "net/frames/origin.h"
 
 namespace terrane::rpc {
@@ -52,9 +52,9 @@ class PeerBindings {
   frames::Certificate own_;
   bool has_list_ = false;
   std::atomic<bool> enforces_{false};
-  mutable std::mutex mutex_;  // for the next two
-  std::optional<std::string> unexpected_;
-  MonotonicTime unexpected_at_{0};
+  mutable Mutex mutex_;
+  std::optional<std::string> unexpected_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime unexpected_at_ ABSL_GUARDED_BY(mutex_){0};
 };
 
 }  // namespace terrane::rpc

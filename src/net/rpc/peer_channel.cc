@@ -22,7 +22,7 @@ PeerChannel::PeerChannel(std::string endpoint, ChannelOptions options, frames::H
 }
 
 std::shared_ptr<grpc::Channel> PeerChannel::Get() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (is_own_) FollowOwnRoles();
   if (!host_.empty()) FollowName();
   if (channel_ == nullptr) channel_ = MakeChannel(endpoint_, options_);

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "net/frames/host_addresses.h"
 #include "net/rpc/channel.h"
 
@@ -23,19 +23,20 @@ class PeerChannel {
 
  private:
   // These two replace the channel if it is outdated.
-  void FollowName();
-  void FollowOwnRoles();
+  void FollowName() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void FollowOwnRoles() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::string endpoint_;
   const ChannelOptions options_;
   frames::HostAddresses& hosts_;
   const bool is_own_;  // the endpoint is this process
   std::string host_;   // empty: there is no name to look up
-  std::mutex mutex_;
-  std::shared_ptr<grpc::Channel> channel_;
-  std::shared_ptr<const frames::HostAddresses::List> addresses_;  // of the host when the channel began to use it
-  bool asks_name_server_ = false;                                 // the channel was made before any address was known
-  bool is_served_ = false;                                        // this process served the calls when it was made
+  Mutex mutex_;
+  std::shared_ptr<grpc::Channel> channel_ ABSL_GUARDED_BY(mutex_);
+  // Of the host when the channel began to use it.
+  std::shared_ptr<const frames::HostAddresses::List> addresses_ ABSL_GUARDED_BY(mutex_);
+  bool asks_name_server_ ABSL_GUARDED_BY(mutex_) = false;  // the channel was made before any address was known
+  bool is_served_ ABSL_GUARDED_BY(mutex_) = false;         // this process served the calls when it was made
 };
 
 }  // namespace terrane::rpc

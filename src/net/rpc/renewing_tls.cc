@@ -16,7 +16,7 @@ absl::StatusOr<std::shared_ptr<RenewingTls>> RenewingTls::Open(const TlsFiles& f
 
 std::shared_ptr<const TlsPem> RenewingTls::Current() {
   const MonotonicTime now = Clock::System()->Now();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (now < looked_ + std::chrono::seconds(1)) return pem_;
   looked_ = now;
   absl::StatusOr<TlsPem> read = ReadTls(files_);
@@ -27,7 +27,7 @@ std::shared_ptr<const TlsPem> RenewingTls::Current() {
 }
 
 absl::Status RenewingTls::problem() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return problem_;
 }
 

@@ -2,10 +2,10 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "net/rpc/credentials.h"
 
 namespace terrane::rpc {
@@ -26,10 +26,10 @@ class RenewingTls {
   RenewingTls(TlsFiles files, TlsPem pem);
 
   const TlsFiles files_;
-  std::mutex mutex_;
-  std::shared_ptr<const TlsPem> pem_;
-  absl::Status problem_;
-  MonotonicTime looked_;
+  Mutex mutex_;
+  std::shared_ptr<const TlsPem> pem_ ABSL_GUARDED_BY(mutex_);
+  absl::Status problem_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime looked_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::rpc

@@ -22,11 +22,11 @@ bool RoleCalls::Begin() {
 void RoleCalls::EndWith(grpc::CallbackServerContext* context) {
   grpc_call* const call = context->c_call();
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     calls_.insert(call);
   }
   AtEndOfCall(context, [self = shared_from_this(), call] {
-    const std::lock_guard lock(self->mutex_);
+    const MutexLock lock(self->mutex_);
     self->calls_.erase(self->calls_.find(call));
     self->End();
   });
@@ -46,7 +46,7 @@ void RoleCalls::Close(std::chrono::milliseconds grace) {
 void RoleCalls::CancelAll() {
   std::vector<grpc_call*> calls;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     calls.assign(calls_.begin(), calls_.end());
     for (grpc_call* const call : calls) grpc_call_ref(call);
   }

@@ -6,8 +6,9 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
-#include <mutex>
 #include <set>
+
+#include "common/base/mutex.h"
 
 namespace grpc {
 class CallbackServerContext;
@@ -32,8 +33,8 @@ class RoleCalls : public std::enable_shared_from_this<RoleCalls> {
 
   std::atomic<int> running_{0};
   std::atomic<bool> closed_{false};
-  std::mutex mutex_;
-  std::multiset<grpc_call*> calls_;
+  Mutex mutex_;
+  std::multiset<grpc_call*> calls_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::rpc

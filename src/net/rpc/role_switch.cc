@@ -8,10 +8,10 @@
 
 #include <algorithm>
 #include <deque>
-#include <mutex>
 #include <typeinfo>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/rpc/status.h"
 #include "net/stubs/service.h"
@@ -66,19 +66,19 @@ class RoleSwitch::Slot {
   const RoleService& kind() const { return kind_; }
 
   void Set(Holder holder) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     holder_ = std::move(holder);
   }
   // If the result has a service, the caller must end the call in `calls`.
   Holder Begin() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return holder_.calls != nullptr && holder_.calls->Begin() ? holder_ : Holder();
   }
 
  private:
   const RoleService kind_;
-  std::mutex mutex_;
-  Holder holder_;
+  Mutex mutex_;
+  Holder holder_ ABSL_GUARDED_BY(mutex_);
 };
 
 // The handler of one method. gRPC first lets it parse the request, and then runs it. Both steps go to the same role.

@@ -29,14 +29,14 @@ SharedListener::~SharedListener() {
 
 void SharedListener::Add(const std::vector<grpc::Service*>& services, const frames::Methods* methods,
                          frames::Gate* gate) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   services_.insert(services_.end(), services.begin(), services.end());
   if (methods != nullptr) methods_.Add(*methods);
   if (gate != nullptr) gate_ = gate;
 }
 
 absl::Status SharedListener::Start() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   ServerOptions inside = options_;
   inside.address.clear();
   inside.counter = &calls_inside_;
@@ -57,7 +57,7 @@ absl::StatusOr<std::shared_ptr<RoleCalls>> SharedListener::AddRole(const std::ve
                                                                    const frames::Methods* methods,
                                                                    const std::string& shard) {
   if (methods == nullptr) return roles_.Add(services);
-  std::lock_guard lock(shard_mutex_);
+  MutexLock lock(shard_mutex_);
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<RoleCalls> role, roles_.Add(services));
   shard_ = shard;
   const auto counted = [role](const auto& run, const frames::Call& call, const frames::MessageLite& request,
@@ -84,24 +84,24 @@ void SharedListener::RemoveRole(RoleCalls& role, std::chrono::milliseconds grace
 }
 
 std::string SharedListener::Shard() const {
-  std::lock_guard lock(shard_mutex_);
+  MutexLock lock(shard_mutex_);
   return shard_;
 }
 
 void SharedListener::SetServing(bool serving) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (server_ != nullptr) server_->SetServing(serving);
 }
 
 std::shared_ptr<grpc::Channel> SharedListener::Channel(HybridClock* hybrid_clock) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return inside_ == nullptr ? nullptr : inside_->InProcessChannel(hybrid_clock);
 }
 
 void SharedListener::Shutdown(std::chrono::milliseconds grace) {
   Server* server = nullptr;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     server = server_.get();
   }
   if (server != nullptr) server->Shutdown(grace);
@@ -110,7 +110,7 @@ void SharedListener::Shutdown(std::chrono::milliseconds grace) {
 void SharedListener::ShutdownInside() {
   Server* server = nullptr;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     server = inside_.get();
   }
   if (server == nullptr) return;

@@ -9,12 +9,12 @@
 #include <chrono>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "common/runtime/call_counter.h"
 #include "net/frames/loop.h"
 #include "net/frames/methods.h"
@@ -78,22 +78,22 @@ class SharedListener {
   const ServerOptions options_;
   const std::string address_;
   RoleSwitch roles_;
-  mutable std::mutex shard_mutex_;
-  std::string shard_;  // of the latest replica
+  mutable Mutex shard_mutex_;
+  std::string shard_ ABSL_GUARDED_BY(shard_mutex_);  // of the latest replica
   // Of all replicas so far, because requests refer to them. Those of former ones only refuse.
-  std::list<frames::Methods> shard_methods_;
+  std::list<frames::Methods> shard_methods_ ABSL_GUARDED_BY(shard_mutex_);
   std::atomic<const frames::Methods*> latest_methods_{nullptr};
-  std::mutex mutex_;
-  std::vector<grpc::Service*> services_;
-  frames::Methods methods_;
-  frames::Gate* gate_ = nullptr;
+  Mutex mutex_;
+  std::vector<grpc::Service*> services_ ABSL_GUARDED_BY(mutex_);
+  frames::Methods methods_ ABSL_GUARDED_BY(mutex_);  // fixed after Start, so requests read it without the lock
+  frames::Gate* gate_ ABSL_GUARDED_BY(mutex_) = nullptr;
   std::atomic<bool> serves_{false};
   frames::Loops loops_;
-  std::unique_ptr<Server> server_;
+  std::unique_ptr<Server> server_ ABSL_GUARDED_BY(mutex_);
   // Serves calls from within the process. It lives longer than `server_`, because gRPC crashes when a call begins on an
   // in-process channel whose server is shut down.
   CallCounter calls_inside_{"/"};
-  std::unique_ptr<Server> inside_;
+  std::unique_ptr<Server> inside_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::rpc
