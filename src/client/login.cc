@@ -41,7 +41,7 @@ absl::Status Login::LogIn(grpc::Channel* proxy, MonotonicTime deadline, std::str
 
 void Login::Renew(grpc::Channel* proxy, MonotonicTime deadline) {
   const auto is_due = [this] {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return Clock::System()->Now() >= due_;
   };
   if (!is_due()) return;
@@ -51,7 +51,7 @@ void Login::Renew(grpc::Channel* proxy, MonotonicTime deadline) {
   std::chrono::seconds valid{0};
   const absl::Status status = LogIn(proxy, deadline, &token, &valid);
   const MonotonicTime now = Clock::System()->Now();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   failure_ = status;
   if (status.ok()) {
     token_ = std::make_shared<const std::string>(std::move(token));
@@ -64,12 +64,12 @@ void Login::Renew(grpc::Channel* proxy, MonotonicTime deadline) {
 
 std::shared_ptr<const std::string> Login::token() const {
   static const auto* const invalid = new std::shared_ptr<const std::string>(std::make_shared<std::string>("none"));
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return token_ != nullptr ? token_ : *invalid;
 }
 
 absl::Status Login::Explain(const absl::Status& refusal) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (absl::IsUnauthenticated(failure_)) return Annotate(failure_, "cannot log in as " + user_);
   // For instance, the cluster had no users at the last login.
   const bool just_issued = failure_.ok() && Clock::System()->Now() < issued_ + kBetweenLogins;

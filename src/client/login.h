@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 namespace terrane::client {
 
@@ -32,12 +33,12 @@ class Login {
 
   const std::string user_;
   const std::string password_;
-  std::timed_mutex logging_in_;
-  mutable std::mutex mutex_;
-  std::shared_ptr<const std::string> token_;
-  MonotonicTime due_{0};     // of the next login
-  MonotonicTime issued_{0};  // of token_
-  absl::Status failure_;     // of the last login
+  std::timed_mutex logging_in_;  // Not checked: a call waits for it only until its deadline. Guards no field.
+  mutable Mutex mutex_;
+  std::shared_ptr<const std::string> token_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime due_ ABSL_GUARDED_BY(mutex_){0};     // of the next login
+  MonotonicTime issued_ ABSL_GUARDED_BY(mutex_){0};  // of token_
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);     // of the last login
 };
 
 }  // namespace terrane::client

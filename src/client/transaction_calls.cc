@@ -15,7 +15,7 @@ class TransactionCalls::AtProxy final : public Transaction {
  public:
   AtProxy(TransactionCalls* calls, CallOptions options, bool locks = false)
       : calls_(*calls), options_(std::move(options)), locks_(locks) {
-    std::lock_guard lock(calls_.mutex_);
+    MutexLock lock(calls_.mutex_);
     if (calls_.idle_.empty()) calls_.idle_.emplace_back().set_session(RandomId());
     id_ = std::move(calls_.idle_.back());
     calls_.idle_.pop_back();
@@ -24,7 +24,7 @@ class TransactionCalls::AtProxy final : public Transaction {
 
   ~AtProxy() override {
     Abort();
-    std::lock_guard lock(calls_.mutex_);
+    MutexLock lock(calls_.mutex_);
     calls_.idle_.push_back(std::move(id_));
   }
 

@@ -2,11 +2,11 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <vector>
 
 #include "client/caller.h"
 #include "client/transaction.h"
+#include "common/base/mutex.h"
 
 namespace terrane::client {
 
@@ -24,9 +24,9 @@ class TransactionCalls {
   class AtProxy;
 
   Caller& caller_;
-  std::mutex mutex_;
+  Mutex mutex_;
   // The last ids of sessions without a transaction. They are used again, because a proxy remembers each session for a minute.
-  std::vector<v1::RetryId> idle_;
+  std::vector<v1::RetryId> idle_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::client

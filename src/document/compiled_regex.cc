@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <list>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/base/utf8.h"
 #include "document/work_meter.h"
@@ -21,7 +22,7 @@ constexpr int64_t kTrivialCost = 200;
 class RecentPatterns {
  public:
   std::shared_ptr<const CompiledRegex> Find(const std::string& key) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = std::find_if(list_.begin(), list_.end(), [&](const auto& one) { return one.first == key; });
     if (found == list_.end()) return nullptr;
     list_.splice(list_.begin(), list_, found);
@@ -31,7 +32,7 @@ class RecentPatterns {
   void Add(std::string key, std::shared_ptr<const CompiledRegex> regex) {
     constexpr size_t kMost = 16;
     std::shared_ptr<const CompiledRegex> oldest;  // freed without the lock
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     list_.emplace_front(std::move(key), std::move(regex));
     if (list_.size() <= kMost) return;
     oldest = std::move(list_.back().second);
@@ -39,8 +40,8 @@ class RecentPatterns {
   }
 
  private:
-  std::mutex mutex_;
-  std::list<std::pair<std::string, std::shared_ptr<const CompiledRegex>>> list_;
+  Mutex mutex_;
+  std::list<std::pair<std::string, std::shared_ptr<const CompiledRegex>>> list_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Null: RE2 refuses it.

@@ -3,12 +3,12 @@
 #include <algorithm>
 #include <array>
 #include <map>
-#include <mutex>
 #include <set>
 #include <span>
 #include <vector>
 
 #include "common/base/error_kind.h"
+#include "common/base/mutex.h"
 #include "document/builder.h"
 #include "document/shard_key.h"
 
@@ -184,9 +184,9 @@ class OpenCollator final : public IcuCollator {
 
 // Those of one version of ICU.
 struct KnownCollators {
-  std::mutex mutex;
-  std::vector<std::unique_ptr<OpenCollator>> owned;
-  std::map<std::string, const IcuCollator*, std::less<>> by_spec;  // usual and pinned
+  Mutex mutex;
+  std::vector<std::unique_ptr<OpenCollator>> owned ABSL_GUARDED_BY(mutex);
+  std::map<std::string, const IcuCollator*, std::less<>> by_spec ABSL_GUARDED_BY(mutex);  // usual and pinned
 };
 
 }  // namespace
@@ -195,14 +195,14 @@ absl::StatusOr<const IcuCollator*> IcuCollator::Of(std::string_view spec, Librar
   static auto& all = *new std::array<KnownCollators, 2>;
   if (IcuVersionOf(libraries) == IcuVersionOf(Libraries::kOwn)) libraries = Libraries::kOwn;
   KnownCollators& known = all[static_cast<size_t>(libraries)];
-  if (const std::lock_guard lock(known.mutex); known.by_spec.contains(spec)) return known.by_spec.find(spec)->second;
+  if (const MutexLock lock(known.mutex); known.by_spec.contains(spec)) return known.by_spec.find(spec)->second;
   if (!IcuOf(libraries).is_complete)
     return FailedPrecondition("collations need the package libicu" U_ICU_VERSION_SHORT);
   auto opened = std::make_unique<OpenCollator>(libraries);
   TERRANE_RETURN_IF_ERROR(opened->Open(spec));
   const IcuCollator* const own =
       libraries == Libraries::kOld ? Of(opened->spec(), Libraries::kOwn).value_or(nullptr) : nullptr;
-  const std::lock_guard lock(known.mutex);
+  const MutexLock lock(known.mutex);
   if (const auto found = known.by_spec.find(opened->spec()); found != known.by_spec.end()) return found->second;
   // Stored indexes name all options, and must always open.
   if (known.owned.size() >= kMostCollations && spec != opened->spec())

@@ -129,7 +129,7 @@ void AuditLog::Refused(const Actor& actor, std::string_view command, const absl:
 void AuditLog::Write(const document::Builder& event) {
   if (file_.empty()) return;
   const std::string line = document::ToRelaxedJson(event.Finish());
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   failure_ = absl::OkStatus();
   try {  // spdlog throws if the file cannot be opened
     if (logger_ == nullptr) {
@@ -139,7 +139,10 @@ void AuditLog::Write(const document::Builder& event) {
                                                               file_, kAuditFileBytes, kOldAuditFiles, false, handlers));
       logger_->set_pattern("%v");
       logger_->flush_on(spdlog::level::info);
-      logger_->set_error_handler([this](const std::string& why) { failure_ = Internal(why); });
+      logger_->set_error_handler([this](const std::string& why) {
+        mutex_.AssumeHeld();
+        failure_ = Internal(why);
+      });
     }
     logger_->info(spdlog::string_view_t(line));
   } catch (const spdlog::spdlog_ex& error) {

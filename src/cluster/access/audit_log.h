@@ -6,10 +6,10 @@
 #include <cstdint>
 #include <filesystem>
 #include <memory>
-#include <mutex>
 #include <string_view>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "common/runtime/line_limit.h"
 #include "document/builder.h"
 
@@ -35,7 +35,7 @@ class AuditLog {
   absl::Status Check() const;
   // For after another program has moved the file away.
   void Reopen() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     logger_.reset();
   }
 
@@ -52,9 +52,9 @@ class AuditLog {
 
   const std::filesystem::path file_;
   LineLimit refusals_;
-  std::mutex mutex_;
-  std::shared_ptr<spdlog::logger> logger_;  // null: the file is not open
-  absl::Status failure_;                    // of the last write
+  Mutex mutex_;
+  std::shared_ptr<spdlog::logger> logger_ ABSL_GUARDED_BY(mutex_);  // null: the file is not open
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);                    // of the last write
 };
 
 }  // namespace terrane::access

@@ -59,19 +59,18 @@ class Operations::Running final : public frames::Visit {
     ended_ = true;
     return owner_.End(this, std::move(status));
   }
-  // REQUIRES: part.mutex
-  void Cancel(absl::Status why) {
+  void Cancel(absl::Status why) ABSL_EXCLUSIVE_LOCKS_REQUIRED(part.mutex) {
     if (!cancelled.ok()) return;
     cancelled = std::move(why);
     call.MarkCancelled();
     if (operation.interrupt) operation.interrupt();
   }
 
-  Part& part;
+  Part& part;  // lists the request; the analysis cannot infer that, hence the calls of AssumeHeld
   const Operation operation;
   frames::Call& call;
   const MonotonicTime began;
-  absl::Status cancelled;                                   // guarded by part.mutex
+  absl::Status cancelled ABSL_GUARDED_BY(part.mutex);
   mutable std::shared_ptr<const v1::QueryShape> continued;  // set: the call reads on in a cursor
 
  private:
@@ -118,11 +117,12 @@ bool Operations::QueueIsTooLong() const {
 }
 
 void Operations::EndInterval(MonotonicTime now) {
-  const std::unique_lock only_one(queue_mutex_, std::try_to_lock);
-  if (!only_one || now - interval_began_.load() < StandingQueue::kInterval) return;
+  if (!queue_mutex_.try_lock()) return;
+  const MutexLock only_one(queue_mutex_, std::adopt_lock);
+  if (now - interval_began_.load() < StandingQueue::kInterval) return;
   StandingQueue::Interval all{.length = now - interval_began_.exchange(now)};
   for (Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     const StandingQueue::Interval own = std::exchange(part.interval, {});
     all.ended += own.ended;
     all.slow += own.slow;
@@ -150,7 +150,7 @@ void Operations::FreeRoom(const Account& account) {
 
 absl::Status Operations::Begin(Operation operation, frames::Call* call) {
   if (operation.id != 0) {
-    std::lock_guard lock(cancelled_mutex_);
+    MutexLock lock(cancelled_mutex_);
     const auto cancelled = cancelled_.find(operation.id);
     if (cancelled != cancelled_.end() && clock_.Now() < cancelled->second)
       return EndedBy("an operator has cancelled the request");
@@ -163,7 +163,7 @@ absl::Status Operations::Begin(Operation operation, frames::Call* call) {
   Part& part = parts_[IndexOfThisThread() % parts_.size()];
   auto running = std::make_unique<Running>(this, &part, std::move(operation), call);
   {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     part.running.insert(running.get());
   }
   call->Begin(std::move(running));
@@ -175,7 +175,8 @@ absl::Status Operations::End(Running* running, absl::Status status) {
   const std::chrono::nanoseconds lasted = clock_.Now() - running->began;
   {
     Part& part = running->part;
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
+    running->part.mutex.AssumeHeld();
     part.running.erase(running);
     // A request that has reached its end keeps its result. Any other error could make the client repeat it.
     if (!running->cancelled.ok() && !status.ok()) status = running->cancelled;
@@ -216,7 +217,7 @@ void Operations::Count(const Running& running, const workload::EndedRequest& end
   key.clear();
   ended.continues ? void(key = workload::KeyOf(*running.continued)) : workload::AppendKey(query, &key);
   const auto shape = [&] { return ended.continues ? *running.continued : workload::ShapeOf(query); };
-  std::lock_guard lock(running.part.mutex);
+  MutexLock lock(running.part.mutex);
   running.part.workload.Add(key, shape, ended);
 }
 
@@ -259,13 +260,14 @@ std::vector<v1::Operation> Operations::ListIf(const std::function<bool(const Ope
   std::vector<v1::Operation> list;
   const MonotonicTime now = clock_.Now();
   for (const Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     std::vector<const Running*> oldest;
     std::ranges::copy_if(part.running, std::back_inserter(oldest),
                          [&](const Running* running) { return wanted(running->operation); });
     std::ranges::sort(oldest, {}, &Running::began);
     oldest.resize(std::min(oldest.size(), most));
     for (const Running* running : oldest) {
+      running->part.mutex.AssumeHeld();
       const Operation& operation = running->operation;
       v1::Operation& shown = list.emplace_back();
       shown.set_id(frames::RequestIdText(running->call.id()));
@@ -292,8 +294,9 @@ absl::Status Operations::Cancel(const Account& asking, uint64_t id) {
 bool Operations::CancelOf(Owner owner, uint64_t id) {
   uint64_t found = 0;
   for (Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     for (Running* running : part.running) {
+      running->part.mutex.AssumeHeld();
       if (!IsIdOf(running->call, id) || !IsOwnedBy(owner, running->operation)) continue;
       running->Cancel(EndedBy("an operator has cancelled the request"));
       found = running->call.id();
@@ -301,7 +304,7 @@ bool Operations::CancelOf(Owner owner, uint64_t id) {
   }
   if (found == 0) return false;
   const MonotonicTime now = clock_.Now();
-  std::lock_guard lock(cancelled_mutex_);
+  MutexLock lock(cancelled_mutex_);
   std::erase_if(cancelled_, [now](const auto& entry) { return entry.second <= now; });
   cancelled_[found] = now + kCancelledStatementsStay;
   return true;
@@ -309,8 +312,9 @@ bool Operations::CancelOf(Owner owner, uint64_t id) {
 
 void Operations::CancelEach(const absl::flat_hash_set<uint64_t>& ids) {
   for (Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     for (Running* running : part.running) {
+      running->part.mutex.AssumeHeld();
       if (ids.contains(running->call.id())) running->Cancel(EndedBy("an operator has cancelled the request"));
     }
   }
@@ -323,8 +327,9 @@ void Operations::CancelOverdue() {
       EndedBy(StrCat("the request has run for longer than ", FormatMillis(MillisecondsIn(limits_.max_request_time)),
                      " (max-request-time)"));
   for (Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     for (Running* running : part.running) {
+      running->part.mutex.AssumeHeld();
       if (running->operation.limited && running->began <= begun_by) running->Cancel(why);
     }
   }
@@ -332,8 +337,9 @@ void Operations::CancelOverdue() {
 
 void Operations::CancelRepeatable(const absl::Status& why) {
   for (Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     for (Running* running : part.running) {
+      running->part.mutex.AssumeHeld();
       if (running->operation.repeatable) running->Cancel(why);
     }
   }
@@ -341,7 +347,7 @@ void Operations::CancelRepeatable(const absl::Status& why) {
 
 bool Operations::AnyRunsSince(MonotonicTime time) const {
   return std::ranges::any_of(parts_, [time](const Part& part) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     return std::ranges::any_of(part.running,
                                [time](const Running* one) { return one->operation.limited && one->began <= time; });
   });
@@ -350,7 +356,7 @@ bool Operations::AnyRunsSince(MonotonicTime time) const {
 std::map<std::string_view, Operations::Figures> Operations::Ended() const {
   std::map<std::string_view, Figures> all;
   for (const Part& part : parts_) {
-    std::lock_guard lock(part.mutex);
+    MutexLock lock(part.mutex);
     for (const auto& [address, named] : part.ended) {
       all[named.first].durations += named.second.durations;
       all[named.first].errors += named.second.errors;
@@ -362,7 +368,7 @@ std::map<std::string_view, Operations::Figures> Operations::Ended() const {
 v1::WorkloadFigures Operations::TakeWorkload() {
   v1::WorkloadFigures all;
   for (Part& part : parts_) {
-    std::unique_lock lock(part.mutex);
+    MutexLock lock(part.mutex);
     const workload::Tally taken = std::exchange(part.workload, {});
     lock.unlock();
     taken.WriteTo(&all);

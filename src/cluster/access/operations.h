@@ -8,7 +8,6 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -21,6 +20,7 @@
 #include "cluster/access/user_directory.h"
 #include "cluster/workload/query_shape.h"
 #include "cluster/workload/tally.h"
+#include "common/base/mutex.h"
 #include "common/runtime/line_limit.h"
 #include "common/runtime/metrics.h"
 #include "net/frames/call.h"
@@ -119,11 +119,12 @@ class Operations {
   friend void ContinueQuery(const frames::Call& call, std::shared_ptr<const v1::QueryShape> shape);
   // A thread always uses the same part, so that threads seldom meet at a lock.
   struct Part {
-    mutable std::mutex mutex;
-    absl::flat_hash_set<Running*> running;
-    absl::flat_hash_map<const char*, std::pair<std::string_view, Figures>> ended;  // by the address of the name
-    workload::Tally workload;
-    StandingQueue::Interval interval;
+    mutable Mutex mutex;
+    absl::flat_hash_set<Running*> running ABSL_GUARDED_BY(mutex);
+    // By the address of the name.
+    absl::flat_hash_map<const char*, std::pair<std::string_view, Figures>> ended ABSL_GUARDED_BY(mutex);
+    workload::Tally workload ABSL_GUARDED_BY(mutex);
+    StandingQueue::Interval interval ABSL_GUARDED_BY(mutex);
   };
   std::vector<v1::Operation> ListIf(const std::function<bool(const Operation&)>& wanted, size_t most) const;
   absl::Status TakeRoom(const Account& account);
@@ -141,13 +142,14 @@ class Operations {
   std::atomic<int64_t> slow_{0};
   std::atomic<std::chrono::milliseconds> slow_from_{limits_.slow_request.count() > 0 ? limits_.slow_request
                                                                                      : kNeverSlow};
-  std::mutex queue_mutex_;  // taken before the lock of a part
-  StandingQueue queue_;
+  Mutex queue_mutex_;  // taken before the lock of a part
+  StandingQueue queue_ ABSL_GUARDED_BY(queue_mutex_);
   std::atomic<MonotonicTime> interval_began_{clock_.Now()};
   std::atomic<int64_t> queue_limit_{0};
   LineLimit slow_lines_;
-  std::mutex cancelled_mutex_;
-  std::map<uint64_t, MonotonicTime> cancelled_;  // statements, and until when their further calls are refused
+  Mutex cancelled_mutex_;
+  // Statements, and until when their further calls are refused.
+  std::map<uint64_t, MonotonicTime> cancelled_ ABSL_GUARDED_BY(cancelled_mutex_);
 };
 
 }  // namespace terrane::access

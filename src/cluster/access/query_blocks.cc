@@ -1,12 +1,12 @@
 #include "cluster/access/query_blocks.h"
 
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "cluster/workload/blocks.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/rpc/status.h"
 
@@ -44,7 +44,7 @@ void QueryBlocks::Apply(const v1::WatchEvent& event) {
     table->places.insert(std::move(place));
     table->refusals.emplace(workload::KeyOf(workload::ShapeOfBlock(block)), RefusalOfBlock(block));
   }
-  std::lock_guard lock(mutex_);
+  WriterLock lock(mutex_);
   if (event.revision() <= revision_) return;
   revision_ = event.revision();
   table_ = std::move(table);
@@ -55,7 +55,7 @@ const QueryBlocks::Table* QueryBlocks::TableOfThisThread() const {
   thread_local uint64_t version = 0;
   thread_local std::shared_ptr<const Table> table;
   if (version != version_.load(std::memory_order_relaxed)) {
-    std::shared_lock lock(mutex_);
+    ReaderLock lock(mutex_);
     version = version_.load(std::memory_order_relaxed);
     table = table_;
   }

@@ -4,10 +4,10 @@
 #include <atomic>
 #include <cstdint>
 #include <memory>
-#include <shared_mutex>
 
 #include "absl/status/status.h"
 #include "cluster/workload/query_shape.h"
+#include "common/base/mutex.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::access {
@@ -31,9 +31,9 @@ class QueryBlocks {
 
   // Of table_, and unique in the process; 0 while table_ is null. Changes only under mutex_.
   std::atomic<uint64_t> version_{0};
-  mutable std::shared_mutex mutex_;
-  std::shared_ptr<const Table> table_;
-  uint64_t revision_ = 0;  // of the event that table_ comes from
+  mutable SharedMutex mutex_;
+  std::shared_ptr<const Table> table_ ABSL_GUARDED_BY(mutex_);
+  uint64_t revision_ ABSL_GUARDED_BY(mutex_) = 0;  // of the event that table_ comes from
   std::atomic<int64_t> refused_{0};
 };
 

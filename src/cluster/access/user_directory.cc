@@ -87,7 +87,7 @@ std::string MakeToken(std::string_view user, std::string_view client_key, std::c
 }
 
 void UserDirectory::Apply(const v1::WatchEvent& event) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   feature_level_ = std::max(feature_level_.load(), event.feature_level());
   if ((event.snapshot() || !event.certificates().empty()) && event.revision() >= revision_of_setting_) {
     revision_of_setting_ = event.revision();
@@ -130,7 +130,7 @@ void UserDirectory::IndexAccounts() {
 }
 
 SharedAccount UserDirectory::Find(std::string_view name) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto found = accounts_.find(name);
   return found == accounts_.end() ? nullptr : found->second;
 }
@@ -146,13 +146,13 @@ SharedAccount UserDirectory::FindIn(std::string_view name, std::string_view data
 SharedAccount UserDirectory::Resolve(std::string_view name) const {
   if (SharedAccount exact = Find(name)) return exact;
   if (SharedAccount of_admin = FindIn(name, kAdminDatabase)) return of_admin;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto found = by_short_name_.find(name);
   return found == by_short_name_.end() ? nullptr : found->second;
 }
 
 std::vector<SharedAccount> UserDirectory::All() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::vector<SharedAccount> all;
   all.reserve(accounts_.size());
   for (const auto& [name, account] : accounts_) all.push_back(account);
@@ -165,14 +165,14 @@ MongoName UserDirectory::MongoNameOf(std::string_view name) const {
 }
 
 std::shared_ptr<const CustomRoles> UserDirectory::custom_roles() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return custom_roles_;
 }
 
 v1::PasswordKeys UserDirectory::DecoyKeys(std::string_view name, const Scram& scram) const {
   std::string secret = "decoy";
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     for (const auto& [user, account] : accounts_) {
       if (!account->user.has_keys()) continue;
       secret += account->user.keys().server_key();
@@ -235,7 +235,7 @@ absl::StatusOr<SharedAccount> UserDirectory::ByCertificate(const frames::Origin&
       if (SharedAccount named = FindIn(name, database)) return named;
     }
   }
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (const auto bound = by_subject_.find(subject); bound != by_subject_.end()) return bound->second;
   if (mode_ == LoginMode::kOptional) return AccountOfEveryone();
   if (name_counts) return Unauthenticated("the certificate is for \"", name, "\", and there is no user of this name");

@@ -6,7 +6,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -18,6 +17,7 @@
 #include "cluster/access/restrictions.h"
 #include "cluster/access/user_names.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "net/frames/origin.h"
 #include "terrane/v1/metadata.pb.h"
 
@@ -94,7 +94,7 @@ class UserDirectory {
  private:
   using Accounts = std::map<std::string, SharedAccount, std::less<>>;
   absl::StatusOr<frames::Origin::Proof> CheckToken(std::string_view token) const;
-  void IndexAccounts();
+  void IndexAccounts() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::StatusOr<SharedAccount> WithoutLogin(const frames::Origin& origin) const;
   absl::StatusOr<SharedAccount> FromAnyAddress(frames::Origin* origin) const;
   absl::StatusOr<SharedAccount> ByPassword(frames::Origin* origin) const;
@@ -103,13 +103,13 @@ class UserDirectory {
   const bool needs_certificate_;
   const Clock& clock_;
   const LoginMode mode_;
-  mutable std::mutex mutex_;
-  Accounts accounts_;
-  Accounts by_short_name_;  // null: several users have it
-  Accounts by_subject_;     // those whose name is a subject, by its normal form
-  std::shared_ptr<const CustomRoles> custom_roles_ = std::make_shared<const CustomRoles>();
-  uint64_t revision_ = 0;  // of the event that accounts_ comes from
-  uint64_t revision_of_setting_ = 0;
+  mutable Mutex mutex_;
+  Accounts accounts_ ABSL_GUARDED_BY(mutex_);
+  Accounts by_short_name_ ABSL_GUARDED_BY(mutex_);  // null: several users have it
+  Accounts by_subject_ ABSL_GUARDED_BY(mutex_);     // those whose name is a subject, by its normal form
+  std::shared_ptr<const CustomRoles> custom_roles_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const CustomRoles>();
+  uint64_t revision_ ABSL_GUARDED_BY(mutex_) = 0;  // of the event that accounts_ comes from
+  uint64_t revision_of_setting_ ABSL_GUARDED_BY(mutex_) = 0;
   std::atomic<bool> binds_certificates_{false};
   std::atomic<bool> allows_sha1_{false};
   std::atomic<uint32_t> feature_level_{0};

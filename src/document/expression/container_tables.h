@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -18,6 +17,7 @@
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "common/base/mutex.h"
 #include "document/expression/expression.h"
 #include "document/expression/field_finder.h"
 #include "document/value.h"
@@ -95,8 +95,8 @@ class ContainerTables {
     auto& slot = std::get<Slot<Table>>(slots_);
     if (slot.bytes.load(std::memory_order_acquire) >= container.size()) return slot.table.get();
     if (slot.walks.fetch_add(1, std::memory_order_relaxed) < Table::kWalksBefore) return nullptr;
-    const std::unique_lock lock(mutex_, std::try_to_lock);
-    if (!lock.owns_lock()) return nullptr;
+    if (!mutex_.try_lock()) return nullptr;
+    const MutexLock lock(mutex_, std::adopt_lock);
     if (slot.bytes.load(std::memory_order_relaxed) < container.size()) {
       if (slot.table == nullptr) slot.table = std::make_unique<Table>();
       slot.table->CatchUp(container, evaluation);
@@ -114,7 +114,8 @@ class ContainerTables {
   };
 
   size_t bytes_;
-  std::mutex mutex_;
+  // Guards no field: it lets one thread at a time build a table. Readers rely on the slot's `bytes`.
+  Mutex mutex_;
   std::tuple<Slot<ElementStarts>, Slot<ValueSet>, Slot<FieldStarts>, Slot<Depth>> slots_;
 };
 

@@ -82,7 +82,7 @@ std::unique_ptr<ConstantsOfTree> ConstantsOfTree::Of(NodePtr* root) {
 const Constants* ConstantsOfTree::Known(Collation collation) {
   const Constants* first = first_.load(std::memory_order_acquire);
   if (first == nullptr || first->collation() == collation) return first;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const std::unique_ptr<const Constants>& one : all_) {
     if (one->collation() == collation) return one.get();
   }
@@ -100,7 +100,7 @@ absl::StatusOr<const Constants*> ConstantsOfTree::For(Collation collation) {
       TERRANE_RETURN_IF_ERROR(made->Compute(*node));
     }
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   all_.push_back(std::move(made));
   first_.store(all_.front().get(), std::memory_order_release);
   return all_.back().get();

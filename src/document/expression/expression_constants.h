@@ -7,13 +7,13 @@
 #include <atomic>
 #include <cstddef>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "document/collation.h"
 #include "document/expression/container_tables.h"
 #include "document/expression/expression_node.h"
@@ -59,8 +59,8 @@ class ConstantsOfTree {
 
   std::vector<const ExpressionNode*> nodes_;  // deferred ones, and long constants
   std::atomic<const Constants*> first_ = nullptr;
-  std::mutex mutex_;
-  std::vector<std::unique_ptr<const Constants>> all_;
+  Mutex mutex_;
+  std::vector<std::unique_ptr<const Constants>> all_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::document::expression
