@@ -13,7 +13,7 @@ ArchiveWriter::ArchiveWriter(BackupStore* store, std::string cluster)
 }
 
 absl::Status ArchiveWriter::Begin() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   absl::StatusOr<v1::BackupArchive> archive = ReadArchive(store_);
   if (absl::IsNotFound(archive.status())) {
     TERRANE_ASSIGN_OR_RETURN(const bool empty, store_.IsEmpty());
@@ -40,7 +40,7 @@ absl::StatusOr<v1::BackupArchive> ArchiveWriter::LoadLocked() const {
 }
 
 absl::StatusOr<v1::BackupArchive> ArchiveWriter::Load() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return LoadLocked();
 }
 
@@ -51,7 +51,7 @@ absl::StatusOr<v1::ArchivedBase> ArchiveWriter::LastBase() const {
 }
 
 absl::Status ArchiveWriter::Change(const std::function<void(v1::BackupArchive&)>& change) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive, LoadLocked());
   change(archive);
   return WriteArchive(store_, std::move(archive));

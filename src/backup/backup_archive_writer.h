@@ -3,11 +3,11 @@
 
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "backup/backup_folder.h"
+#include "common/base/mutex.h"
 #include "terrane/v1/backup_archive.pb.h"
 
 namespace terrane::tools {
@@ -40,12 +40,12 @@ class ArchiveWriter final : public BackupStore {
   absl::Status Remove(const std::string& name) override;
 
  private:
-  absl::StatusOr<v1::BackupArchive> LoadLocked() const;
+  absl::StatusOr<v1::BackupArchive> LoadLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   BackupStore& store_;
   const std::string cluster_;
   const uint64_t number_;
-  mutable std::mutex mutex_;  // held while the manifest is read or changed
+  mutable Mutex mutex_;  // held while the manifest is read or changed
 };
 
 }  // namespace terrane::tools

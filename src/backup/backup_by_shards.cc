@@ -2,7 +2,6 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -10,6 +9,7 @@
 #include "backup/backup_archive.h"
 #include "backup/backup_pieces.h"
 #include "backup/base_recorder.h"
+#include "common/base/mutex.h"
 #include "common/base/units.h"
 
 namespace terrane::tools {
@@ -60,6 +60,7 @@ class ChunkCopier {
       TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
       TERRANE_ASSIGN_OR_RETURN(is_complete, Round(catalog));
     }
+    const MutexLock lock(mutex_);
     v1::BackupManifest manifest = JoinPieces(std::move(catalog), pieces_);
     manifest.set_format(kShardFilesFormat);
     manifest.set_created_ms(began_ms);
@@ -74,7 +75,9 @@ class ChunkCopier {
     return {chunk.collection_id(), chunk.copy_id(), chunk.range().min(), chunk.range().max(), chunk.shard()};
   }
 
-  absl::StatusOr<bool> Round(const v1::Catalog& catalog) {
+  // Returns the chunks that each shard has yet to store.
+  std::vector<Chunks> BeginRound(const v1::Catalog& catalog) {
+    const MutexLock lock(mutex_);
     std::map<std::string, Chunks> of_shards;
     for (const v1::Chunk& chunk : ChunksToRead(catalog, &pieces_)) of_shards[chunk.shard()][NameOf(chunk)] = chunk;
     bytes_ = 0;
@@ -85,12 +88,18 @@ class ChunkCopier {
     std::vector<Chunks> work;
     work.reserve(of_shards.size());
     for (auto& [shard, chunks] : of_shards) work.push_back(std::move(chunks));
+    return work;
+  }
+
+  absl::StatusOr<bool> Round(const v1::Catalog& catalog) {
+    std::vector<Chunks> work = BeginRound(catalog);
     RunJobs(work.size(), work.size(), [&](size_t shard) {
       const absl::Status copied = jobs_.Repeat([&](bool* advanced) { return CopyShard(&work[shard], advanced); });
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       failure_.Update(copied);
       return absl::OkStatus();
     }).IgnoreError();
+    const MutexLock lock(mutex_);
     failure_.Update(KeepNewPieces());
     TERRANE_RETURN_IF_ERROR(failure_);
     return !has_left_out_;
@@ -120,13 +129,13 @@ class ChunkCopier {
     Chunks unchanged;
     for (const v1::Chunk& chunk : catalog.chunks()) unchanged.insert(left->extract(NameOf(chunk)));
     left->swap(unchanged);
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     has_left_out_ = has_left_out_ || !unchanged.empty();
     return absl::OkStatus();
   }
 
   absl::Status Take(v1::JobNews& news, Chunks* left, bool* advanced) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (!failure_.ok()) return FailedPrecondition("another shard has failed");
     if (news.has_piece()) {
       const v1::BackupManifest& piece = news.piece();
@@ -142,7 +151,7 @@ class ChunkCopier {
     return tell_(StrCat("copying: ", FormatBytes(bytes_), jobs_.Detour()));
   }
 
-  absl::Status KeepNewPieces() {
+  absl::Status KeepNewPieces() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (unkept_.pieces().empty()) return absl::OkStatus();
     TERRANE_RETURN_IF_ERROR(keep_(unkept_));
     unkept_.Clear();
@@ -156,13 +165,13 @@ class ChunkCopier {
   const KeepPieces& keep_;
   const client::CallOptions& call_;
   const Tell& tell_;
-  std::mutex mutex_;  // guards the rest while shards work
-  std::vector<v1::BackupManifest> pieces_;
-  v1::ArchivedPieces unkept_;
-  MonotonicTime next_keeping_{0};
-  int64_t bytes_ = 0;
-  bool has_left_out_ = false;
-  absl::Status failure_;  // ends the jobs of all shards
+  Mutex mutex_;
+  std::vector<v1::BackupManifest> pieces_ ABSL_GUARDED_BY(mutex_);
+  v1::ArchivedPieces unkept_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime next_keeping_ ABSL_GUARDED_BY(mutex_){0};
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool has_left_out_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);  // ends the jobs of all shards
 };
 
 }  // namespace

@@ -1,8 +1,6 @@
 #include "backup/backup_maker.h"
 
 #include <algorithm>
-#include <condition_variable>
-#include <mutex>
 #include <set>
 #include <thread>
 #include <utility>
@@ -12,6 +10,7 @@
 #include "backup/backup_prune.h"
 #include "backup/backup_writer.h"
 #include "backup/base_recorder.h"
+#include "common/base/mutex.h"
 #include "common/base/plural.h"
 #include "common/limits/feature_level.h"
 #include "common/runtime/periodic.h"
@@ -266,32 +265,36 @@ absl::StatusOr<v1::BackupManifest> BackupMaker::CopyByShards(const v1::ArchivedB
 
 // The copy may take longer than the cluster keeps its changes.
 absl::StatusOr<v1::BackupManifest> BackupMaker::CopyWhileArchiving(const v1::ArchivedBase& base) {
-  std::mutex mutex;
-  std::condition_variable wake;
-  bool copied = false;
-  absl::Status failure;
+  struct {
+    Mutex mutex;
+    ConditionVariable wake;
+    bool copied ABSL_GUARDED_BY(mutex) = false;
+    absl::Status failure ABSL_GUARDED_BY(mutex);
+  } shared;
   const auto sleep = [&](std::chrono::milliseconds length) {
-    std::unique_lock lock(mutex);
-    return !wake.wait_for(lock, length, [&] { return copied || !failure.ok(); });
+    MutexLock lock(shared.mutex);
+    return !shared.wake.wait_for(lock, length, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(shared.mutex) {
+      return shared.copied || !shared.failure.ok();
+    });
   };
   std::thread follower([&] {
     while (Pause(kBetweenChangesOfABase, sleep)) {
       const absl::Status status = AddChanges(/*tells=*/false);
-      std::lock_guard lock(mutex);
-      if (!IsPassingBackupError(status)) failure = status;
+      MutexLock lock(shared.mutex);
+      if (!IsPassingBackupError(status)) shared.failure = status;
     }
   });
   const Tell tell = [&](const std::string& line) {
-    std::lock_guard lock(mutex);
-    return failure.ok() ? tell_(line) : failure;
+    MutexLock lock(shared.mutex);
+    return shared.failure.ok() ? tell_(line) : shared.failure;
   };
   absl::StatusOr<v1::BackupManifest> manifest =
       IsWrittenByShards(base) ? CopyByShards(base, tell) : CopyThroughCommand(base, tell);
   {
-    std::lock_guard lock(mutex);
-    copied = true;
+    MutexLock lock(shared.mutex);
+    shared.copied = true;
   }
-  wake.notify_one();
+  shared.wake.notify_one();
   follower.join();
   return manifest;
 }

@@ -1,7 +1,6 @@
 #include "backup/backup_writer.h"
 
 #include <map>
-#include <mutex>
 #include <thread>
 #include <utility>
 
@@ -9,6 +8,7 @@
 #include "backup/backup_pieces.h"
 #include "common/base/clock.h"
 #include "common/base/crc32c.h"
+#include "common/base/mutex.h"
 #include "common/base/units.h"
 
 namespace terrane::tools {
@@ -43,7 +43,7 @@ class BackupWriter {
       absl::StatusOr<v1::BackupManifest> manifest = Attempt();
       if (manifest.ok()) return manifest;
       if (!keep_) BeginAgain();
-      if (std::exchange(advanced_, false)) attempt = 0;
+      if (const MutexLock lock(mutex_); std::exchange(advanced_, false)) attempt = 0;
       if (attempt == kBackupAttempts || !AllowsAnotherAttempt(manifest.status())) return manifest;
       std::this_thread::sleep_for(kBetweenBackupAttempts);
     }
@@ -58,10 +58,9 @@ class BackupWriter {
     int64_t bytes = 0;
   };
 
-  absl::StatusOr<v1::BackupManifest> Attempt() {
-    const int64_t began_ms = Clock::System()->Wall().count();
-    v1::Catalog catalog;
-    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
+  // Returns the request for each shard.
+  std::map<std::string, v1::ReadChunksRequest> BeginAttempt(const v1::Catalog& catalog) {
+    const MutexLock lock(mutex_);
     std::map<std::string, v1::ReadChunksRequest> requests;
     for (const std::string& shard : catalog.shards()) requests[shard].set_shard(shard);
     for (v1::Chunk& chunk : ChunksToRead(catalog, &progress_.pieces)) {
@@ -71,14 +70,23 @@ class BackupWriter {
     bytes_ = 0;
     for (const v1::BackupManifest& piece : progress_.pieces) bytes_ += TotalOf(piece).bytes();
     failure_ = absl::OkStatus();
+    return requests;
+  }
+
+  absl::StatusOr<v1::BackupManifest> Attempt() {
+    const int64_t began_ms = Clock::System()->Wall().count();
+    v1::Catalog catalog;
+    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &catalog, call_));
+    const std::map<std::string, v1::ReadChunksRequest> requests = BeginAttempt(catalog);
     const absl::Status status = RunJobs(static_cast<size_t>(catalog.shards_size()), kShardsAtOnce, [&](size_t job) {
       const int shard = static_cast<int>(job);
       absl::Status copied = CopyShard(shard, requests.at(catalog.shards(shard)));
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       // What the other shards send for a base stays useful.
       if (!keep_ || !AllowsAnotherAttempt(copied)) failure_.Update(copied);
       return copied;
     });
+    const MutexLock lock(mutex_);
     TERRANE_RETURN_IF_ERROR(failure_.ok() ? status : failure_);
     v1::BackupManifest manifest = JoinPieces(std::move(catalog), progress_.pieces);
     manifest.set_format(keep_ ? kArchiveFormat : kSingleCopyFormat);
@@ -88,6 +96,7 @@ class BackupWriter {
   }
 
   void BeginAgain() {
+    const MutexLock lock(mutex_);
     for (const std::string& name : std::exchange(written_, {})) store_.Remove(name).IgnoreError();
     progress_ = {};
   }
@@ -110,7 +119,7 @@ class BackupWriter {
         const bool last = ended == request.chunks_size() || request.chunks(ended).collection_id() != collection;
         if (last || (keep_ && open.bytes >= kLeastPieceBytes)) TERRANE_RETURN_IF_ERROR(EndPiece(collection, &open));
       }
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       bytes_ += static_cast<int64_t>(part.documents().size());
       return failure_.ok() ? tell_(StrCat("copying: ", FormatBytes(bytes_))) : failure_;
     };
@@ -122,7 +131,7 @@ class BackupWriter {
   }
 
   std::string NameOfNextFile(uint32_t collection, const OpenPiece& open) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (keep_) return ArchiveFileName({}, ArchiveFile::kDocuments, ++progress_.files);
     // Names of collections and shards need not be names of files.
     const int before = open.piece.files_size();
@@ -144,7 +153,7 @@ class BackupWriter {
 
   absl::Status EndPiece(uint32_t collection, OpenPiece* open) {
     if (!open->documents.empty()) TERRANE_RETURN_IF_ERROR(WriteFile(collection, open));
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (keep_) {
       TERRANE_RETURN_IF_ERROR(keep_(open->piece, progress_.files));
       advanced_ = true;
@@ -160,12 +169,12 @@ class BackupWriter {
   const KeepPiece keep_;
   const client::CallOptions call_;
   const Tell& tell_;
-  std::mutex mutex_;  // guards the rest while shards are read
-  BaseProgress progress_;
-  std::vector<std::string> written_;  // the files of a single copy
-  bool advanced_ = false;             // this attempt has kept a piece
-  int64_t bytes_ = 0;
-  absl::Status failure_;  // ends the reads of all shards
+  Mutex mutex_;
+  BaseProgress progress_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> written_ ABSL_GUARDED_BY(mutex_);  // the files of a single copy
+  bool advanced_ ABSL_GUARDED_BY(mutex_) = false;             // this attempt has kept a piece
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);  // ends the reads of all shards
 };
 
 }  // namespace

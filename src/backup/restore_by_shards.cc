@@ -2,11 +2,11 @@
 
 #include <algorithm>
 #include <map>
-#include <mutex>
 #include <set>
 #include <utility>
 
 #include "common/base/key_range.h"
+#include "common/base/mutex.h"
 #include "common/base/units.h"
 
 namespace terrane::tools {
@@ -42,10 +42,11 @@ class ChunkLoader {
       std::vector<std::pair<std::string, std::vector<LoadTarget>>> work(open.begin(), open.end());
       RunJobs(work.size(), work.size(), [&](size_t shard) {
         const absl::Status loaded = LoadShard(work[shard].first, std::move(work[shard].second));
-        const std::lock_guard lock(mutex_);
+        const MutexLock lock(mutex_);
         failure_.Update(loaded);
         return absl::OkStatus();
       }).IgnoreError();
+      const MutexLock lock(mutex_);
       TERRANE_RETURN_IF_ERROR(failure_);
     }
   }
@@ -62,7 +63,7 @@ class ChunkLoader {
       if (saved != saved_ids_.end()) saved_ids[collection.id()] = saved->second;
     }
     TargetsOfShards open;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     for (const v1::Chunk& chunk : present.chunks()) {
       const auto saved = saved_ids.find(chunk.collection_id());
       if (saved == saved_ids.end()) continue;
@@ -75,7 +76,7 @@ class ChunkLoader {
   }
 
   // Chunks may have been split or merged since.
-  bool IsLoaded(const LoadTarget& target) {
+  bool IsLoaded(const LoadTarget& target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     const std::map<std::string, KeyRange>& loaded = loaded_[target.saved_collection_id()];
     const KeyRange wanted = KeysOfTarget(target);
     for (std::optional<std::string> reached = wanted.min; reached && wanted.Contains(*reached);) {
@@ -86,7 +87,7 @@ class ChunkLoader {
     return true;
   }
 
-  void NoteLoaded(const LoadTarget& target) {
+  void NoteLoaded(const LoadTarget& target) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     std::map<std::string, KeyRange>& loaded = loaded_[target.saved_collection_id()];
     const KeyRange keys = KeysOfTarget(target);
     for (auto part = loaded.lower_bound(keys.min); part != loaded.end() && keys.Contains(part->second);)
@@ -158,7 +159,7 @@ class ChunkLoader {
   absl::Status RunJob(const std::string& shard, const std::vector<LoadTarget>& targets, bool* advanced) {
     size_t done = 0;
     TERRANE_RETURN_IF_ERROR(jobs_.Run(shard, plan_.base->number(), RequestFor(targets), [&](v1::JobNews& news) {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       if (!failure_.ok()) return FailedPrecondition("another shard has failed");
       for (const int32_t place : news.loaded()) {
         if (place < 0 || place >= std::ssize(targets)) return Internal("shard ", shard, " has named an unknown chunk");
@@ -181,10 +182,10 @@ class ChunkLoader {
   std::map<std::string, uint32_t> saved_ids_;                        // by name
   std::map<uint32_t, std::vector<const v1::ShardFile*>> documents_;  // by collection
   int64_t all_bytes_ = 0;
-  std::mutex mutex_;                                            // guards the rest
-  std::map<uint32_t, std::map<std::string, KeyRange>> loaded_;  // by collection and first key
-  int64_t bytes_ = 0;
-  absl::Status failure_;  // ends the jobs of all shards
+  Mutex mutex_;
+  std::map<uint32_t, std::map<std::string, KeyRange>> loaded_ ABSL_GUARDED_BY(mutex_);  // by collection and first key
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::Status failure_ ABSL_GUARDED_BY(mutex_);  // ends the jobs of all shards
 };
 
 }  // namespace

@@ -1,9 +1,9 @@
 #include "backup/restore_documents.h"
 
 #include <cstring>
-#include <mutex>
 #include <utility>
 
+#include "common/base/mutex.h"
 #include "document/builder.h"
 #include "document/limits.h"
 #include "document/value.h"
@@ -22,7 +22,7 @@ class BatchReader {
 
   // Empty at the end, or after Stop.
   absl::StatusOr<std::vector<std::string>> Next() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     std::vector<std::string> batch;
     size_t bytes = 0;
     while (file_ < files_.size() && batch.size() < kRestoreBatchDocuments && bytes < kRestoreBatchBytes) {
@@ -49,18 +49,20 @@ class BatchReader {
     return batch;
   }
   void Stop() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     file_ = files_.size();
   }
 
  private:
-  absl::Status Damaged() const { return DataLoss(files_[file_].path(), " cannot be read as BSON documents"); }
+  absl::Status Damaged() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return DataLoss(files_[file_].path(), " cannot be read as BSON documents");
+  }
 
-  std::mutex mutex_;
-  std::vector<BackupFileReader> files_;
-  size_t file_ = 0;
-  std::string block_;
-  size_t used_ = 0;  // bytes of block_
+  Mutex mutex_;
+  std::vector<BackupFileReader> files_ ABSL_GUARDED_BY(mutex_);
+  size_t file_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::string block_ ABSL_GUARDED_BY(mutex_);
+  size_t used_ ABSL_GUARDED_BY(mutex_) = 0;  // bytes of block_
 };
 
 // Returns the places of the documents that exist already.
@@ -208,13 +210,13 @@ absl::Status InsertSavedDocuments(client::Client& client, const std::string& col
                                   std::vector<BackupFileReader> files, bool in_order, const client::CallOptions& call,
                                   const std::function<absl::Status(int64_t)>& inserted) {
   BatchReader reader(std::move(files));
-  std::mutex mutex;
+  Mutex mutex;  // Guards no field: one thread at a time calls `inserted`.
   const auto insert_all = [&]() -> absl::Status {
     while (true) {
       TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> batch, reader.Next());
       if (batch.empty()) return absl::OkStatus();
       TERRANE_RETURN_IF_ERROR(InsertRestored(client, collection, batch, call).status());
-      std::lock_guard lock(mutex);
+      MutexLock lock(mutex);
       TERRANE_RETURN_IF_ERROR(inserted(static_cast<int64_t>(batch.size())));
     }
   };

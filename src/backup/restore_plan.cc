@@ -2,12 +2,12 @@
 
 #include <charconv>
 #include <map>
-#include <mutex>
 #include <set>
 #include <utility>
 
 #include "backup/backup_archive.h"
 #include "backup/restore_catalog.h"
+#include "common/base/mutex.h"
 #include "common/base/plural.h"
 #include "common/base/status.h"
 #include "common/base/suggest.h"
@@ -137,11 +137,13 @@ absl::Status CheckAndSum(const v1::BackupManifest& copy, const CheckFiles& check
     AddKeyMark(chunk, plan->copy.times(i), request.mutable_copied());
     AddDigest(plan->copy.digests(i), &plan->proofs[chunk.collection_id()]);
   }
-  std::mutex mutex;
-  int64_t bytes = 0;
+  struct {
+    Mutex mutex;
+    int64_t bytes ABSL_GUARDED_BY(mutex) = 0;
+  } progress;
   const auto checked = [&](int64_t more) {
-    const std::lock_guard lock(mutex);
-    return tell(StrCat("checking the files: ", FormatBytes(bytes += more)));
+    const MutexLock lock(progress.mutex);
+    return tell(StrCat("checking the files: ", FormatBytes(progress.bytes += more)));
   };
   TERRANE_ASSIGN_OR_RETURN(plan->checked, check(plan->base->number(), std::move(request), checked));
   for (const auto& [id, sum] : plan->checked.collections()) {

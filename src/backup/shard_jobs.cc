@@ -35,7 +35,7 @@ v1::BackupJob ShardJobs::NewJob(const std::string& shard, uint32_t base) {
   job.set_writer(writer_);
   job.set_file_credentials(store_.seal().file_key());
   job.set_bytes_per_second(wishes_.bytes_per_second);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const Known& known = shards_[shard];
   job.set_failures(known.failures);
   if (!wishes_.through_command && Clock::System()->Now() >= known.unreachable_until)
@@ -46,7 +46,7 @@ v1::BackupJob ShardJobs::NewJob(const std::string& shard, uint32_t base) {
 void ShardJobs::NoteUnreachable(const v1::BackupJob& job, const std::string& why) {
   // It is usual that only the command sees a directory.
   if (job.place().bucket().empty()) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const MonotonicTime before =
       std::exchange(shards_[job.shard()].unreachable_until, Clock::System()->Now() + kBetweenTriesOfAStore);
   if (before == MonotonicTime(0))
@@ -91,7 +91,7 @@ absl::Status ShardJobs::Follow(const google::protobuf::Message& request, const v
   if (!absl::IsUnavailable(status)) return status;
   // This renews the keys of S3, if they have expired.
   store_.Read(kManifestName, 0, 1).IgnoreError();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++shards_[job.shard()].failures;
   return status;
 }
@@ -148,19 +148,22 @@ absl::StatusOr<v1::CheckedFiles> ShardJobs::Check(const std::vector<std::string>
   };
   for (v1::ShardFile& file : documents) part_for(file).mutable_document_files()->Add(std::move(file));
   for (v1::ShardFile& file : changes) part_for(file).mutable_change_files()->Add(std::move(file));
-  std::mutex mutex;
-  v1::CheckedFiles total;
+  struct {
+    Mutex mutex;
+    v1::CheckedFiles files ABSL_GUARDED_BY(mutex);
+  } total;
   TERRANE_RETURN_IF_ERROR(RunJobs(shards.size(), shards.size(), [&](size_t shard) -> absl::Status {
     for (v1::CheckFilesRequest& planned : parts[shard]) {
       v1::CheckFilesRequest part = std::move(planned);
       if (!part.change_files().empty()) part.MergeFrom(request);
       TERRANE_ASSIGN_OR_RETURN(const v1::CheckedFiles result, CheckPart(shards[shard], base, part, checked));
-      const std::lock_guard lock(mutex);
-      archive::AddCheckedFiles(result, &total);
+      const MutexLock lock(total.mutex);
+      archive::AddCheckedFiles(result, &total.files);
     }
     return absl::OkStatus();
   }));
-  return total;
+  const MutexLock lock(total.mutex);
+  return std::move(total.files);
 }
 
 std::string ShardJobs::Detour() const {
@@ -168,7 +171,7 @@ std::string ShardJobs::Detour() const {
 }
 
 std::vector<std::string> ShardJobs::TakeWarnings() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return std::exchange(warnings_, {});
 }
 

@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "backup/backup_folder.h"
 #include "client/client.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 namespace terrane::tools {
 
@@ -74,9 +74,9 @@ class ShardJobs {
   const JobWishes wishes_;
   const client::CallOptions call_;
   std::atomic<int64_t> relayed_bytes_{0};
-  std::mutex mutex_;  // guards the rest
-  std::map<std::string, Known> shards_;
-  std::vector<std::string> warnings_;
+  Mutex mutex_;
+  std::map<std::string, Known> shards_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> warnings_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::tools

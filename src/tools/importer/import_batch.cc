@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <map>
-#include <mutex>
 #include <set>
 #include <thread>
 #include <unordered_map>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "document/builder.h"
 #include "document/collation.h"
@@ -202,8 +202,10 @@ class BatchWriter {
 
   absl::Status Replace(const std::vector<size_t>& documents) {
     std::atomic<size_t> next = 0;
-    std::mutex mutex;
-    absl::Status failed;
+    struct {
+      Mutex mutex;  // the threads also hold it to change counts_ and refused_
+      absl::Status failed ABSL_GUARDED_BY(mutex);
+    } outcome;
     const auto work = [&] {
       for (size_t at = next++; at < documents.size(); at = next++) {
         const size_t i = documents[at];
@@ -219,14 +221,14 @@ class BatchWriter {
                                         .Replace(options_.collection, filter.Finish(), documents_[i], /*upsert=*/true,
                                                  {.deadline = options_.deadline})
                                         .status();
-        std::lock_guard lock(mutex);
+        MutexLock lock(outcome.mutex);
         if (status.ok()) {
           ++counts_.documents;
         } else if (absl::IsInvalidArgument(status) || absl::IsFailedPrecondition(status) ||
                    absl::IsAlreadyExists(status)) {
           Refuse(i, MessageOf(status));
         } else {
-          failed = status;
+          outcome.failed = status;
           next = documents.size();
         }
       }
@@ -235,7 +237,8 @@ class BatchWriter {
     for (size_t i = 1; i < std::min(kReplacedAtOnce, documents.size()); ++i) others.emplace_back(work);
     work();
     for (std::thread& thread : others) thread.join();
-    return failed;
+    const MutexLock lock(outcome.mutex);
+    return outcome.failed;
   }
 
   void Unchanged() {

@@ -5,16 +5,17 @@
 namespace terrane::tools {
 
 KeyOrder::Turn::Turn(KeyOrder& order, int64_t batch, const std::set<std::string>& keys) : order_(order), batch_(batch) {
-  std::unique_lock lock(order_.mutex_);
-  order_.changed_.wait(lock, [this] { return order_.next_ == batch_; });
+  MutexLock lock(order_.mutex_);
+  order_.changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(order_.mutex_) { return order_.next_ == batch_; });
   order_.writing_[batch_] = &keys;
   ++order_.next_;
   order_.changed_.notify_all();
-  order_.changed_.wait(lock, [&] { return order_.IsFree(batch_, keys); });
+  order_.changed_.wait(lock,
+                       [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(order_.mutex_) { return order_.IsFree(batch_, keys); });
 }
 
 KeyOrder::Turn::~Turn() {
-  std::lock_guard lock(order_.mutex_);
+  MutexLock lock(order_.mutex_);
   order_.writing_.erase(batch_);
   order_.changed_.notify_all();
 }

@@ -1,12 +1,12 @@
 // Keeps the writes to each document in order, while several batches are written at the same time.
 #pragma once
 
-#include <condition_variable>
 #include <cstdint>
 #include <map>
-#include <mutex>
 #include <set>
 #include <string>
+
+#include "common/base/mutex.h"
 
 namespace terrane::tools {
 
@@ -29,12 +29,12 @@ class KeyOrder {
   };
 
  private:
-  bool IsFree(int64_t batch, const std::set<std::string>& keys) const;
+  bool IsFree(int64_t batch, const std::set<std::string>& keys) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  int64_t next_ = 0;  // the next batch that may begin
-  std::map<int64_t, const std::set<std::string>*> writing_;
+  Mutex mutex_;
+  ConditionVariable changed_;
+  int64_t next_ ABSL_GUARDED_BY(mutex_) = 0;  // the next batch that may begin
+  std::map<int64_t, const std::set<std::string>*> writing_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::tools

@@ -94,7 +94,7 @@ absl::StatusOr<Marker::Written> Marker::Write(bool follows_all_shards, int64_t c
 }
 
 absl::Status Marker::InTransaction(const std::function<absl::Status(MongoSession&)>& body) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   TERRANE_RETURN_IF_ERROR(session_->Begin());
   const Builder update = Builder().Append("$inc", Builder().Append("transactions", int64_t{1}));
   absl::Status status = Change(*session_, update, /*in_transaction=*/true).status();
@@ -108,7 +108,7 @@ absl::Status Marker::AfterCheck(const std::function<absl::Status(MongoSession&)>
   constexpr int kLooksAtTheMarker = 5;
   MonotonicTime asked = Clock::System()->Now();
   TERRANE_RETURN_IF_ERROR(InTransaction([](MongoSession&) { return absl::OkStatus(); }));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   // The tool may have stood still while the answer came.
   for (int look = 0; Clock::System()->Now() - asked > kTrustInTheMarker; ++look) {
     if (look == kLooksAtTheMarker) return Unavailable("MongoDB needs more than a second to read the marker");

@@ -5,9 +5,9 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "tools/cutover/mongodb/deployment.h"
 
 namespace terrane::cutover::mongodb {
@@ -68,7 +68,8 @@ class Marker {
   const std::string name_;
   int64_t cutover_ = 0, tool_ = 0;
   std::string sessions_;
-  std::mutex mutex_;
+  // Guards no field: InTransaction and AfterCheck take turns with the session. The other functions run alone.
+  Mutex mutex_;
   std::unique_ptr<MongoSession> session_;
 };
 
