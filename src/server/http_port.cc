@@ -64,9 +64,10 @@ web::HttpResponse HttpPort::Respond(web::HttpRequest& request) {
   if (on_loopback_ && !encrypted_ && !web::IsLoopbackHost(host) && !web::MatchesHost(names_, host))
     return RefusalOfHost();
   if (request.path == "/healthz") return {200, "ok\n"};
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (request.path != "/ready")
-    started_.wait_for(lock, kPatienceWithStart, [this] { return stage_ != Stage::kStarting; });
+    started_.wait_for(lock, kPatienceWithStart,
+                      [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stage_ != Stage::kStarting; });
   const RunningServer* const running = running_;
   const Stage stage = stage_;
   lock.unlock();
@@ -88,14 +89,14 @@ web::HttpResponse HttpPort::Respond(web::HttpRequest& request) {
 }
 
 void HttpPort::BeginStop() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   stage_ = Stage::kStopping;
   started_.notify_all();
 }
 
 std::string HttpPort::Serve(const RunningServer& server) {
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     running_ = &server;
     stage_ = Stage::kServing;
     started_.notify_all();

@@ -1,13 +1,12 @@
 // The setting http-listen: the port for /healthz, /ready, /metrics and, in a process with a proxy, for the console.
 #pragma once
 
-#include <condition_variable>
 #include <filesystem>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "net/web/http_server.h"
 #include "server/server_main.h"
 
@@ -32,10 +31,10 @@ class HttpPort {
   web::HttpResponse Respond(web::HttpRequest& request);
   bool ConsoleAnswersTo(const std::string& host, const RunningServer& server) const;
 
-  std::mutex mutex_;
-  std::condition_variable started_;
-  Stage stage_ = Stage::kStarting;
-  const RunningServer* running_ = nullptr;
+  Mutex mutex_;
+  ConditionVariable started_;
+  Stage stage_ ABSL_GUARDED_BY(mutex_) = Stage::kStarting;
+  const RunningServer* running_ ABSL_GUARDED_BY(mutex_) = nullptr;
   std::unique_ptr<web::HttpServer> server_;
   std::filesystem::path endpoint_file_;
   std::string taken_;                   // the usual address, if it is in use

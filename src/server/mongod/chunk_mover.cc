@@ -24,12 +24,12 @@ void ChunkMover::Run() {
 }
 
 void ChunkMover::WhilePaused(const std::function<void()>& wait) {
-  const std::lock_guard lock(step_mutex_);
+  const MutexLock lock(step_mutex_);
   wait();
 }
 
 absl::Status ChunkMover::Step() {
-  const std::lock_guard lock(step_mutex_);
+  const MutexLock lock(step_mutex_);
   v1::ListChunksResponse all;
   TERRANE_RETURN_IF_ERROR(Ask(v1::ListChunksRequest(), &all));
   const v1::ChunkInfo* const chosen = Choose(all);

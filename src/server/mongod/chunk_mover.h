@@ -3,8 +3,8 @@
 
 #include <functional>
 #include <map>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/runtime/loop_thread.h"
 #include "proxy/server/admin_calls.h"
@@ -31,7 +31,7 @@ class ChunkMover {
   proxy::AdminCalls& admin_;
   Random random_{Random::SystemSeed()};
   std::map<uint32_t, uint64_t> digests_;  // by the ids of the collections
-  std::mutex step_mutex_;
+  Mutex step_mutex_;                      // Guards no field: WhilePaused holds it to keep the next step waiting.
   LoopThread loop_;
 };
 

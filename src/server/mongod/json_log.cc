@@ -5,13 +5,13 @@
 #include <cerrno>
 #include <cstdio>
 #include <filesystem>
-#include <mutex>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/time/clock.h"
 #include "absl/time/time.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/runtime/log_writer.h"
 #include "document/builder.h"
@@ -63,7 +63,7 @@ class JsonLog final : public OwnLogWriter {
   absl::Status Open(bool renames) {
     const std::string& path = place_.path;
     if (place_.syslog || path.empty() || path == "/dev/stdout") return absl::OkStatus();
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     // A device, such as /dev/null, keeps its name.
     if (std::error_code error; renames && is_regular_file(std::filesystem::symlink_status(path, error))) {
       const std::string kept = path + absl::FormatTime(".%Y-%m-%dT%H-%M-%E6S", absl::Now(), absl::UTCTimeZone());
@@ -79,14 +79,14 @@ class JsonLog final : public OwnLogWriter {
  private:
   void Put(int priority, const std::string& line) {
     if (place_.syslog) return syslog(priority, "%s", line.c_str());
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     std::fprintf(stream_, "%s\n", line.c_str());
     std::fflush(stream_);
   }
 
   const LogPlace place_;
-  std::mutex mutex_;
-  std::FILE* stream_ = stdout;
+  Mutex mutex_;
+  std::FILE* stream_ ABSL_GUARDED_BY(mutex_) = stdout;
 };
 
 }  // namespace

@@ -69,7 +69,7 @@ void ReplicaSet::Stop() {
 }
 
 absl::Status ReplicaSet::Initiate(const std::vector<mongo::SetMember>& members) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (initiated_ || starts_again_) return mongo::Error(mongo::Code::kAlreadyInitialized, "already initialized");
   TERRANE_ASSIGN_OR_RETURN(const std::string own, FindOwnHost(members));
   if (!own.empty()) {
@@ -127,8 +127,8 @@ absl::Status ReplicaSet::Invite(const std::string& host, std::string_view step, 
 }
 
 void ReplicaSet::InviteAbsentMembers() {
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (!lock) return;
+  if (!mutex_.try_lock()) return;
+  const MutexLock lock(mutex_, std::adopt_lock);
   const v1::ReplicaSetView view = gateway_.topology.Get().set;
   std::vector<std::string> absent = absl::StrSplit(membership_.members, ',', absl::SkipEmpty());
   std::erase_if(absent, [&view](const std::string& host) { return std::ranges::count(view.hosts(), host) > 0; });
@@ -151,8 +151,8 @@ absl::Status ReplicaSet::AnswerInvitation(const std::string& text) {
                          .founder = lines[3],
                          .members = lines[4],
                          .replaces = lines[5]};
-  const std::unique_lock lock(mutex_, std::try_to_lock);
-  if (!lock) return FailedPrecondition("it has got replSetInitiate too");
+  if (!mutex_.try_lock()) return FailedPrecondition("it has got replSetInitiate too");
+  const MutexLock lock(mutex_, std::adopt_lock);
   if (membership_.founder == asked.founder && membership_.host == asked.host) return absl::OkStatus();
   if (initiated_ || gateway_.topology.Get().set.hosts_size() > 1)
     return FailedPrecondition("it is already initialized");

@@ -4,10 +4,10 @@
 #pragma once
 
 #include <atomic>
-#include <mutex>
 #include <optional>
 #include <thread>
 
+#include "common/base/mutex.h"
 #include "proxy/mongo/host.h"
 #include "proxy/mongo/shared.h"
 #include "server/mongod/dbpath.h"
@@ -52,9 +52,9 @@ class ReplicaSet {
   mongo::Shared& gateway_;
   const std::string port_;
   const NeighbourSocket socket_;
-  std::mutex mutex_;  // held during a change of the next two
-  Membership membership_;
-  bool starts_again_ = false;
+  Mutex mutex_;
+  Membership membership_ ABSL_GUARDED_BY(mutex_);
+  std::atomic<bool> starts_again_{false};  // changes under mutex_, but the thread must not wait for that to read it
   std::atomic<bool> initiated_;
   std::atomic<bool> was_primary_{false};
   std::atomic<bool> stops_{false};

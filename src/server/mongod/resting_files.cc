@@ -44,7 +44,7 @@ RestingFiles::~RestingFiles() {
 }
 
 void RestingFiles::Stop() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   stops_ = true;
   changed_.notify_all();
 }
@@ -54,8 +54,8 @@ bool RestingFiles::IsLocked() const {
 }
 
 absl::Status RestingFiles::Begin(MonotonicTime limit) {
-  const std::lock_guard one_at_a_time(begin_mutex_);
-  std::unique_lock lock(mutex_);
+  const MutexLock one_at_a_time(begin_mutex_);
+  MutexLock lock(mutex_);
   if (rests_) return absl::OkStatus();
   lock.unlock();
   if (thread_.joinable()) thread_.join();
@@ -63,12 +63,12 @@ absl::Status RestingFiles::Begin(MonotonicTime limit) {
   outcome_.reset();
   thread_ = std::thread([this, limit] {
     const absl::Status status = Run(limit);
-    const std::lock_guard ends(mutex_);
+    const MutexLock ends(mutex_);
     if (outcome_ && !status.ok()) LogWarn("storage", "cannot continue after fsyncLock", {{"status", status}});
     if (!outcome_) outcome_ = status;
     changed_.notify_all();
   });
-  changed_.wait(lock, [this] { return outcome_.has_value(); });
+  changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return outcome_.has_value(); });
   return outcome_.value_or(absl::OkStatus());
 }
 
@@ -87,14 +87,16 @@ absl::Status RestingFiles::AwaitMovesAndBuilds(MonotonicTime limit) {
   while (true) {
     TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, WhatChangesFiles(proxy_));
     if (obstacle.empty()) return absl::OkStatus();
-    std::unique_lock lock(mutex_);
-    if (changed_.wait_for(lock, kBetweenLooksAtLock, [this] { return stops_; }) || Clock::System()->Now() >= limit)
+    MutexLock lock(mutex_);
+    if (changed_.wait_for(lock, kBetweenLooksAtLock,
+                          [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stops_; }) ||
+        Clock::System()->Now() >= limit)
       return absl::DeadlineExceededError("fsync has not locked, because " + obstacle);
   }
 }
 
 void RestingFiles::AwaitUnlock() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   rests_ = true;
   outcome_ = absl::OkStatus();
   changed_.notify_all();

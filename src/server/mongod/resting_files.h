@@ -2,14 +2,13 @@
 // that changes files at rest.
 #pragma once
 
-#include <condition_variable>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <thread>
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "proxy/server/entrance.h"
 
 namespace terrane::server::mongod {
@@ -40,13 +39,13 @@ class RestingFiles {
   const proxy::Entrance proxy_;
   const WhileAtRest mover_;
   const WhileAtRest stores_;
-  std::mutex begin_mutex_;  // guards thread_
-  std::mutex mutex_;        // guards the next three
-  bool stops_ = false;
-  bool rests_ = false;
-  std::optional<absl::Status> outcome_;  // for the running Begin
-  std::condition_variable changed_;
-  std::thread thread_;
+  Mutex begin_mutex_;
+  Mutex mutex_;
+  bool stops_ ABSL_GUARDED_BY(mutex_) = false;
+  bool rests_ ABSL_GUARDED_BY(mutex_) = false;
+  std::optional<absl::Status> outcome_ ABSL_GUARDED_BY(mutex_);  // for the running Begin
+  ConditionVariable changed_;
+  std::thread thread_ ABSL_GUARDED_BY(begin_mutex_);
 };
 
 }  // namespace terrane::server::mongod

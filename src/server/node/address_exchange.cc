@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <future>
-#include <mutex>
 #include <set>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/runtime/periodic.h"
 #include "net/rpc/unary.h"
@@ -34,15 +34,15 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
   }
 
   void SetOwn(std::vector<v1::MemberAddress> own) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     book_.SetOwn(std::move(own));
   }
 
   void Confirm(const v1::NodeHeartbeatResponse& answer) override {
     std::vector<v1::MemberAddress> members(answer.metadata().members().begin(), answer.metadata().members().end());
-    std::lock_guard applying(applying_);
+    MutexLock applying(applying_);
     {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       metadata_.clear();
       for (const v1::MemberAddress& member : members) metadata_.push_back(member.address());
       members.insert(members.end(), answer.reported_shard().members().begin(), answer.reported_shard().members().end());
@@ -64,7 +64,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
 
  private:
   void Take(const v1::AddressList& list) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     book_.Merge({list.members().begin(), list.members().end()});
   }
 
@@ -72,7 +72,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
   v1::AddressList Known(bool all) const {
     v1::AddressList list;
     list.set_cluster(options_.cluster);
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     for (v1::MemberAddress& member : book_.All()) {
       if (all || member.shard().empty() ||
           std::ranges::count(book_.own(), member.shard(), &v1::MemberAddress::shard) > 0)
@@ -81,10 +81,9 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
     return list;
   }
 
-  // REQUIRES: applying_
-  void Apply(bool confirmed) {
+  void Apply(bool confirmed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(applying_) {
     const v1::AddressList known = Known(/*all=*/false);
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     std::vector<std::string> metadata = metadata_;
     lock.unlock();
     const size_t before = metadata.size();
@@ -100,7 +99,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
     std::set<std::string> all(options_.seeds.begin(), options_.seeds.end());
     for (std::string& peer : options_.peers()) all.insert(std::move(peer));
     for (const v1::MemberAddress& member : known.members()) all.insert(member.address());
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     all.insert(metadata_.begin(), metadata_.end());
     all.erase(options_.address);
     all.erase("");
@@ -113,7 +112,7 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
   }
 
   void Round() {
-    if (std::lock_guard lock(mutex_); confirmed_ && Clock::System()->Now() - *confirmed_ < kWithoutMetadata) return;
+    if (MutexLock lock(mutex_); confirmed_ && Clock::System()->Now() - *confirmed_ < kWithoutMetadata) return;
     const v1::AddressList known = Known(/*all=*/false);
     std::vector<std::future<void>> calls;
     for (const std::string& partner : NextPartners(known)) {
@@ -125,18 +124,18 @@ class AddressExchangeImpl final : public AddressExchange, public v1::NodeAddress
       }));
     }
     calls.clear();  // waits for them
-    std::lock_guard applying(applying_);
+    MutexLock applying(applying_);
     Apply(/*confirmed=*/false);
   }
 
   const Options options_;
   rpc::ChannelPool channels_;
-  std::mutex applying_;  // taken before mutex_
-  mutable std::mutex mutex_;
-  AddressBook book_;
-  std::vector<std::string> metadata_;  // as the service has last named them
-  std::optional<MonotonicTime> confirmed_;
-  size_t turn_ = 0;
+  Mutex applying_;  // taken before mutex_
+  mutable Mutex mutex_;
+  AddressBook book_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::string> metadata_ ABSL_GUARDED_BY(mutex_);  // as the service has last named them
+  std::optional<MonotonicTime> confirmed_ ABSL_GUARDED_BY(mutex_);
+  size_t turn_ ABSL_GUARDED_BY(mutex_) = 0;
   std::unique_ptr<Periodic> loop_;
 };
 

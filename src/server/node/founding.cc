@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <atomic>
-#include <mutex>
 
 #include "absl/strings/str_split.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "common/runtime/process.h"
@@ -53,14 +53,14 @@ class FoundingService final : public Founding, public v1::Founding::CallbackServ
   }
 
   std::string promised() const override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return promise_.cluster();
   }
 
   bool founds() const override { return founds_; }
 
   bool Choose(const std::string& cluster) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     has_chosen_ = promise_.cluster().empty() || promise_.cluster() == cluster;
     return has_chosen_;
   }
@@ -97,7 +97,7 @@ class FoundingService final : public Founding, public v1::Founding::CallbackServ
         return InvalidArgument("cluster and founder must each be one line of text");
     }
     const std::filesystem::path file = options_.directory / kPromiseFile;
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (has_chosen_) return Unavailable("it is joining a cluster");
     if (!promise_.cluster().empty() && promise_.founder() != promise.founder()) {
       return FailedPrecondition("it has promised to join the cluster of ", promise_.founder(),
@@ -144,9 +144,9 @@ class FoundingService final : public Founding, public v1::Founding::CallbackServ
   const Options options_;
   const std::string process_ = NewUniqueId();
   rpc::ChannelPool channels_;
-  mutable std::mutex mutex_;
-  v1::PromiseRequest promise_;
-  bool has_chosen_ = false;
+  mutable Mutex mutex_;
+  v1::PromiseRequest promise_ ABSL_GUARDED_BY(mutex_);
+  bool has_chosen_ ABSL_GUARDED_BY(mutex_) = false;
   std::atomic<bool> founds_{false};
   Executor promise_thread_{"promise", 1};
   Executor init_thread_{"init", 1};

@@ -1,13 +1,12 @@
 #include "server/node/identify.h"
 
 #include <algorithm>
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <thread>
 
 #include "absl/strings/str_join.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "common/runtime/known_endpoints.h"
@@ -44,22 +43,26 @@ absl::StatusOr<std::unique_ptr<rpc::Server>> ListenOnlyFor(grpc::Service* servic
 
 // Gives a cluster that has a member at this address the time to elect a leader and to call.
 absl::StatusOr<std::optional<ForeignCall>> AwaitForeignCall(const NodeOptions& options, const std::string& cluster) {
-  std::mutex mutex;
-  std::condition_variable called;
-  std::optional<ForeignCall> heard;
+  struct {
+    Mutex mutex;
+    ConditionVariable changed;
+    std::optional<ForeignCall> call ABSL_GUARDED_BY(mutex);
+  } heard;
   replication::TransportSwitch peers;
   peers.Expect(cluster, [&](const ForeignCall& call) {
-    std::lock_guard lock(mutex);
-    if (!heard || heard->address.empty()) heard = call;
-    called.notify_all();
+    MutexLock lock(heard.mutex);
+    if (!heard.call || heard.call->address.empty()) heard.call = call;
+    heard.changed.notify_all();
   });
   TERRANE_ASSIGN_OR_RETURN(const auto server, ListenOnlyFor(peers.service(), options, "the node is starting"));
-  std::unique_lock lock(mutex);
-  called.wait_for(lock, options.metadata.timeouts.election_max + kTimeToReconnect,
-                  [&] { return heard && !heard->address.empty(); });
+  MutexLock lock(heard.mutex);
+  heard.changed.wait_for(
+      lock, options.metadata.timeouts.election_max + kTimeToReconnect,
+      [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(heard.mutex) { return heard.call && !heard.call->address.empty(); });
   lock.unlock();
   server->Shutdown(std::chrono::milliseconds(0));
-  return heard;
+  lock.lock();
+  return heard.call;
 }
 
 NodeFile FirstNode(const NodeOptions& options, const std::string& address, std::string cluster) {

@@ -4,12 +4,12 @@
 
 #include <atomic>
 #include <future>
-#include <shared_mutex>
 #include <thread>
 
 #include "absl/strings/str_join.h"
 #include "common/base/endpoint.h"
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "common/base/polling.h"
 #include "common/base/status.h"
 #include "common/runtime/call_counter.h"
@@ -67,8 +67,9 @@ class NodeImpl final : public Node {
     begins_shard_ = !file_.member && !file_.IsFounder() && !file_.shard.empty() && file_.shard_members.empty();
     TERRANE_RETURN_IF_ERROR(StartRoles());
     addresses_->Start();
-    agent_ = std::make_unique<NodeAgent>(file_, stored_.get(), heartbeats_.get(), addresses_.get(),
-                                         [this] { return Later([this] { ChangeRoles(); }); });
+    agent_ = std::make_unique<NodeAgent>(file_, stored_.get(), heartbeats_.get(), addresses_.get(), [this] {
+      return Later([this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) { ChangeRoles(); });
+    });
     TERRANE_RETURN_IF_ERROR(AwaitCluster());
     begins_shard_ = false;
     listener_->SetServing(true);
@@ -114,14 +115,15 @@ class NodeImpl final : public Node {
   }
 
   absl::Status AbandonCluster() override {
-    const std::lock_guard lock(change_mutex_);
+    const MutexLock lock(change_mutex_);
+    AssumeRolesStay();
     if (!metadata_ || !metadata_->IsAlone() || metadata_->StopAndAskIfUsed())
       return FailedPrecondition("it has had data, users or other nodes; start it with an empty directory");
     return stored_->Change([](NodeFile* file) { file->claim = NodeFile::Claim::kUnused; });
   }
 
   absl::Status WhileFilesRest(const std::function<void()>& wait) override {
-    const std::shared_lock lock(roles_mutex_);
+    const ReaderLock lock(roles_mutex_);
     if (shard_) return shard_->WhileFilesRest(wait);
     wait();
     return absl::OkStatus();
@@ -134,8 +136,8 @@ class NodeImpl final : public Node {
   }
 
   void Stop() override {
-    std::lock_guard lock(stop_mutex_);
-    if (std::lock_guard changing(change_mutex_); std::exchange(stopped_, true)) return;
+    MutexLock lock(stop_mutex_);
+    if (MutexLock changing(change_mutex_); std::exchange(stopped_, true)) return;
     changes_.Stop();
     replacing_.reset();
     agent_.reset();
@@ -146,29 +148,40 @@ class NodeImpl final : public Node {
     });
     requests_.AwaitNone(kForRequests);
     if (proxy_) proxy_->Interrupt();
-    if (shard_) shard_->Stop();
-    if (metadata_) metadata_->Stop();
+    StopShardAndMetadata();
     refuse.join();
     if (proxy_) proxy_->Stop();
     if (listener_) listener_->ShutdownInside();
     // Only now no handler uses them any more.
     proxy_.reset();
-    const std::lock_guard roles(roles_mutex_);
+    const WriterLock roles(roles_mutex_);
     shard_.reset();
     metadata_.reset();
   }
 
  private:
+  // Lets the holder of change_mutex_ read the roles.
+  void AssumeRolesStay() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) ABSL_ASSERT_SHARED_LOCK(roles_mutex_) {}
+
+  // Needs no lock, because no role changes once `stopped_` is set.
+  void StopShardAndMetadata() ABSL_NO_THREAD_SAFETY_ANALYSIS {
+    if (shard_) shard_->Stop();
+    if (metadata_) metadata_->Stop();
+  }
+
   // `shard` is empty for the metadata service.
   void ForEachLog(const std::function<void(const std::string& shard, replication::ReplicatedLog&)>& use) {
-    const std::shared_lock lock(roles_mutex_);
-    if (shard_) shard_->WithLog([&](replication::ReplicatedLog& log) { use(shard_name_, log); });
+    const ReaderLock lock(roles_mutex_);
+    if (shard_) {
+      shard_->WithLog([&](replication::ReplicatedLog& log)
+                          ABSL_SHARED_LOCKS_REQUIRED(roles_mutex_) { use(shard_name_, log); });
+    }
     if (metadata_) use("", metadata_->log());
   }
 
   // The node listens only when its first roles have opened their directories.
   absl::Status StartRoles() {
-    const std::lock_guard lock(change_mutex_);
+    const MutexLock lock(change_mutex_);
     MakeListener();
     // New directories take many syncs, so they are made side by side. Otherwise a refused one must leave the other alone.
     const bool is_new = options_.on_one_machine && !file_.member;
@@ -182,10 +195,10 @@ class NodeImpl final : public Node {
     return listener_->Start();
   }
 
-  // Runs one change of the roles after the other, and none once the node stops.
+  // Runs one change of the roles after the other, under change_mutex_, and none once the node stops.
   std::future<void> Later(std::function<void()> change) {
     const auto task = std::make_shared<std::packaged_task<void()>>([this, change = std::move(change)] {
-      const std::lock_guard lock(change_mutex_);
+      const MutexLock lock(change_mutex_);
       if (!stopped_) change();
     });
     std::future<void> done = task->get_future();
@@ -194,15 +207,16 @@ class NodeImpl final : public Node {
   }
 
   template <typename Role>
-  void StopRole(std::unique_ptr<Role>* role) {
-    std::unique_lock lock(roles_mutex_);
+  void StopRole(std::unique_ptr<Role>* role) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+    WriterLock lock(roles_mutex_);
     const std::unique_ptr<Role> leaving = std::move(*role);
     lock.unlock();
     if (leaving) leaving->Stop();
   }
 
   // The stored file already has the new roles, so a start after a crash completes the change.
-  void ChangeRoles() {
+  void ChangeRoles() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+    AssumeRolesStay();
     const NodeFile file = stored_->Get();
     LogInfo("node", "takes other roles",
             {{"shard", file.shard}, {"metadata", file.metadata_folder.empty() ? "no" : "yes"}});
@@ -219,7 +233,8 @@ class NodeImpl final : public Node {
   }
 
   // The metadata node has marked its directory as unusable. Its next start begins again from the peers.
-  void ReplaceMetadata(uint64_t life) {
+  void ReplaceMetadata(uint64_t life) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+    AssumeRolesStay();
     if (life != metadata_lives_ || !metadata_) return;
     StopRole(&metadata_);
     const NodeFile file = stored_->Get();
@@ -239,7 +254,8 @@ class NodeImpl final : public Node {
                            .cluster = file_.cluster},
         file_.address, ServicesOfRoles());
     peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
-      if (started_ && !claimed_.exchange(true)) Later([this, call] { YieldTo(call); });
+      if (started_ && !claimed_.exchange(true))
+        Later([this, call]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) { YieldTo(call); });
     });
     MakeAddressExchange();
     listener_->Add({peers_.service(), addresses_->service()});
@@ -282,7 +298,7 @@ class NodeImpl final : public Node {
     options.on_metadata = [this](const std::vector<std::string>& endpoints) {
       heartbeats_->SetMetadata(endpoints);
       proxy_->SetMetadata(endpoints);
-      const std::shared_lock lock(roles_mutex_);
+      const ReaderLock lock(roles_mutex_);
       if (shard_) shard_->SetMetadata(endpoints);
     };
     heartbeats_ = std::make_unique<HeartbeatLink>(options_, options.metadata, options.channels);
@@ -320,7 +336,8 @@ class NodeImpl final : public Node {
 
   // A founder without other nodes may have lost its directory while its cluster could not reach it. Applications would
   // write into both clusters, so it stops serving. The next start decides what follows.
-  void YieldTo(const replication::ForeignCall& call) {
+  void YieldTo(const replication::ForeignCall& call) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+    AssumeRolesStay();
     LogWarn("node", "another cluster has a member at the address of this node",
             {{"cluster", call.cluster}, {"node", call.to}, {"caller", call.address}});
     if (options_.on_one_machine || !file_.IsFounder() || !metadata_ || !metadata_->IsAlone()) return;
@@ -333,7 +350,7 @@ class NodeImpl final : public Node {
     options_.start_again();
   }
 
-  absl::Status StartMetadata(const NodeFile& file) {
+  absl::Status StartMetadata(const NodeFile& file) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
     metadata::MetadataServerOptions options = options_.metadata;
     options.directory = options_.directory / file.metadata_folder / "data";
     options.listen = options_.listen;
@@ -348,10 +365,12 @@ class NodeImpl final : public Node {
     options.peers = &peers_;
     options.shares_disk = !options_.on_one_machine;
     options.expects_shard = !options.join && !file.shard.empty();
-    options.start_again = [this, life = ++metadata_lives_] { Later([this, life] { ReplaceMetadata(life); }); };
+    options.start_again = [this, life = ++metadata_lives_] {
+      Later([this, life]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) { ReplaceMetadata(life); });
+    };
     options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(auto started, metadata::MetadataServer::Start(std::move(options)));
-    const std::lock_guard lock(roles_mutex_);
+    const WriterLock lock(roles_mutex_);
     metadata_ = std::move(started);
     return absl::OkStatus();
   }
@@ -378,7 +397,7 @@ class NodeImpl final : public Node {
     };
     options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(auto started, shard::ShardServer::Start(std::move(options)));
-    const std::lock_guard lock(roles_mutex_);
+    const WriterLock lock(roles_mutex_);
     shard_ = std::move(started);
     shard_name_ = file.shard;
     shard_folder_ = file.shard_folder;
@@ -500,18 +519,18 @@ class NodeImpl final : public Node {
   std::unique_ptr<rpc::SharedListener> listener_;
   std::unique_ptr<HeartbeatLink> heartbeats_;
   std::unique_ptr<proxy::ProxyServer> proxy_;
-  std::mutex change_mutex_;  // held while roles start or stop; guards the next two
-  bool stopped_ = false;
-  uint64_t metadata_lives_ = 0;
-  // Changing the next four takes both mutexes, and reading them either.
-  std::shared_mutex roles_mutex_;
-  std::unique_ptr<metadata::MetadataServer> metadata_;
-  std::unique_ptr<shard::ShardServer> shard_;
-  std::string shard_name_;
-  std::string shard_folder_;
+  Mutex change_mutex_;  // held while roles start or stop
+  bool stopped_ ABSL_GUARDED_BY(change_mutex_) = false;
+  uint64_t metadata_lives_ ABSL_GUARDED_BY(change_mutex_) = 0;
+  // Changing the next four takes both mutexes, and reading them either (AssumeRolesStay).
+  SharedMutex roles_mutex_;
+  std::unique_ptr<metadata::MetadataServer> metadata_ ABSL_GUARDED_BY(roles_mutex_);
+  std::unique_ptr<shard::ShardServer> shard_ ABSL_GUARDED_BY(roles_mutex_);
+  std::string shard_name_ ABSL_GUARDED_BY(roles_mutex_);
+  std::string shard_folder_ ABSL_GUARDED_BY(roles_mutex_);
   std::unique_ptr<NodeAgent> agent_;
   std::unique_ptr<ReplacementTask> replacing_;
-  std::mutex stop_mutex_;
+  Mutex stop_mutex_;  // Guards no field: a second Stop waits for the first.
   // While this node of an existing cluster starts for the first time and begins a shard.
   std::atomic<bool> begins_shard_{false};
   std::atomic<bool> started_{false};

@@ -25,17 +25,17 @@ NodeAgent::NodeAgent(NodeFile running, StoredNodeFile* stored, HeartbeatLink* li
       loop_([this] { Run(); }) {}
 
 bool NodeAgent::HasAnswer() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return has_answer_;
 }
 
 absl::Status NodeAgent::Refusal() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return refusal_;
 }
 
 void NodeAgent::AnnounceStop() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   stops_ = true;
   loop_.Poke();
 }
@@ -53,7 +53,7 @@ void NodeAgent::Run() {
 
 bool NodeAgent::Beat() {
   v1::NodeHeartbeatRequest request;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   request.set_stops(stops_);
   lock.unlock();
   if (change_.valid() && change_.wait_for(std::chrono::seconds(0)) == std::future_status::ready) {

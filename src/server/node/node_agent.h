@@ -3,8 +3,8 @@
 
 #include <functional>
 #include <future>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 #include "server/node/address_exchange.h"
 #include "server/node/heartbeat_link.h"
@@ -47,10 +47,10 @@ class NodeAgent {
   std::future<void> change_;  // valid while the roles change
   bool has_failed_ = false;   // the last heartbeat; it was logged
 
-  mutable std::mutex mutex_;
-  bool has_answer_ = false;
-  absl::Status refusal_;
-  bool stops_ = false;
+  mutable Mutex mutex_;
+  bool has_answer_ ABSL_GUARDED_BY(mutex_) = false;
+  absl::Status refusal_ ABSL_GUARDED_BY(mutex_);
+  bool stops_ ABSL_GUARDED_BY(mutex_) = false;
   LoopThread loop_;
 };
 

@@ -113,12 +113,12 @@ std::vector<std::string> NodeFile::DiscardedFolders() const {
 }
 
 NodeFile StoredNodeFile::Get() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return file_;
 }
 
 absl::Status StoredNodeFile::Change(const std::function<void(NodeFile*)>& change) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   NodeFile next = file_;
   change(&next);
   if (next.ToText() != file_.ToText()) TERRANE_RETURN_IF_ERROR(next.Save(directory_));

@@ -5,11 +5,11 @@
 #include <cstdint>
 #include <filesystem>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "raft/replication/replicated_log.h"
 
 namespace terrane::node {
@@ -77,8 +77,8 @@ class StoredNodeFile {
 
  private:
   const std::filesystem::path directory_;
-  mutable std::mutex mutex_;
-  NodeFile file_;
+  mutable Mutex mutex_;
+  NodeFile file_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::node
