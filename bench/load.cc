@@ -3,11 +3,11 @@
 #include <algorithm>
 #include <atomic>
 #include <ctime>
-#include <mutex>
 #include <thread>
 #include <vector>
 
 #include "common/base/histogram.h"
+#include "common/base/mutex.h"
 
 namespace terrane::bench {
 namespace {
@@ -25,8 +25,10 @@ double OwnCpuSeconds() {
 absl::StatusOr<LoadResult> RunLoad(int clients, std::chrono::milliseconds warm_up, std::chrono::milliseconds length,
                                    const LoadCall& call, const ServerCpu& server_cpu) {
   auto latencies = std::make_unique<Histogram>();  // microseconds
-  std::mutex mutex;
-  absl::Status failure;
+  struct {
+    Mutex mutex;
+    absl::Status status ABSL_GUARDED_BY(mutex);
+  } failure;
   std::atomic<bool> failed{false};
   std::atomic<int64_t> all_calls{0};  // those of the warm-up as well
   const double servers_before = server_cpu ? server_cpu() : 0;
@@ -41,8 +43,8 @@ absl::StatusOr<LoadResult> RunLoad(int clients, std::chrono::milliseconds warm_u
         const auto start = BenchClock::now();
         if (start >= end) return;
         if (const absl::Status status = call(number, sequence); !status.ok()) {
-          std::lock_guard lock(mutex);
-          failure.Update(status);
+          MutexLock lock(failure.mutex);
+          failure.status.Update(status);
           failed = true;
           return;
         }
@@ -57,7 +59,7 @@ absl::StatusOr<LoadResult> RunLoad(int clients, std::chrono::milliseconds warm_u
   for (std::thread& thread : threads) thread.join();
   const double own_used = OwnCpuSeconds() - own_before;
   const double servers_used = (server_cpu ? server_cpu() : 0) - servers_before;
-  if (!failure.ok()) return failure;
+  if (const MutexLock lock(failure.mutex); !failure.status.ok()) return failure.status;
   LoadResult result;
   result.calls = static_cast<int64_t>(latencies->Count());
   result.calls_per_second = static_cast<double>(result.calls) / std::chrono::duration<double>(length).count();

@@ -6,13 +6,13 @@
 #include <cstring>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/client.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "document/builder.h"
 #include "document/filter.h"
@@ -48,7 +48,7 @@ class FakeClient : public client::Client {
 
   absl::StatusOr<client::InsertResult> Insert(std::string_view, const std::vector<std::string>& documents,
                                               client::CallOptions options) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (static_cast<int64_t>(stored_.size()) >= fail_at) return NotFound("no collection");
     ++calls_;
     if (!options.without_retry_records) return InsertOnce(documents, options);
@@ -59,7 +59,7 @@ class FakeClient : public client::Client {
   }
 
   std::unique_ptr<client::Cursor> Find(std::string_view, client::FindOptions options) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     ++finds_;
     const document::Filter filter = document::Filter::Parse(options.filter).value();
     auto cursor = std::make_unique<FoundDocuments>();
@@ -71,7 +71,7 @@ class FakeClient : public client::Client {
 
   absl::StatusOr<client::UpdateResult> Replace(std::string_view, std::string_view filter, std::string_view replacement,
                                                bool upsert, client::CallOptions) override {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     ++replaced_;
     const std::string id(IdOf(filter));
     const auto [at, inserted] = stored_.insert_or_assign(id, std::string(replacement));
@@ -79,12 +79,24 @@ class FakeClient : public client::Client {
     return client::UpdateResult{.matched = inserted ? 0 : 1, .modified = inserted ? 0 : 1};
   }
 
-  size_t stored() const { return stored_.size(); }
-  // By the bytes of the _id.
-  const std::map<std::string, std::string>& documents() const { return stored_; }
-  int calls() const { return calls_; }
-  int finds() const { return finds_; }
-  int replaced() const { return replaced_; }
+  size_t stored() const {
+    const MutexLock lock(mutex_);
+    return stored_.size();
+  }
+  // By the bytes of the _id. The result outlives any lock, so use it only while no call runs.
+  const std::map<std::string, std::string>& documents() const ABSL_NO_THREAD_SAFETY_ANALYSIS { return stored_; }
+  int calls() const {
+    const MutexLock lock(mutex_);
+    return calls_;
+  }
+  int finds() const {
+    const MutexLock lock(mutex_);
+    return finds_;
+  }
+  int replaced() const {
+    const MutexLock lock(mutex_);
+    return replaced_;
+  }
 
   absl::StatusOr<std::optional<std::string>> FindOne(std::string_view, std::string_view, client::CallOptions) override {
     return Refused();
@@ -145,7 +157,8 @@ class FakeClient : public client::Client {
     }
   };
 
-  client::InsertResult InsertOnce(const std::vector<std::string>& documents, const client::CallOptions& options) {
+  client::InsertResult InsertOnce(const std::vector<std::string>& documents, const client::CallOptions& options)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     client::InsertResult result;
     for (size_t i = 0; i < documents.size(); ++i) {
       std::string document = documents[i];
@@ -181,10 +194,13 @@ class FakeClient : public client::Client {
     return builder.Finish();
   }
 
-  std::mutex mutex_;
-  std::map<std::string, std::string> stored_;
-  std::set<std::pair<Statement, std::string>> done_;  // what shards remember of statements: with the _id
-  int calls_ = 0, finds_ = 0, replaced_ = 0;
+  mutable Mutex mutex_;
+  std::map<std::string, std::string> stored_ ABSL_GUARDED_BY(mutex_);
+  // What shards remember of statements: with the _id.
+  std::set<std::pair<Statement, std::string>> done_ ABSL_GUARDED_BY(mutex_);
+  int calls_ ABSL_GUARDED_BY(mutex_) = 0;
+  int finds_ ABSL_GUARDED_BY(mutex_) = 0;
+  int replaced_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane::tools

@@ -3,10 +3,11 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
-#include <mutex>
 #include <set>
 #include <sstream>
+#include <utility>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/rpc/server.h"
 #include "net/rpc/status.h"
@@ -45,16 +46,27 @@ class FakeDocuments final : public v1::Documents::Service {
     return resumed ? Note(request->retry()) : grpc::Status::OK;
   }
 
-  absl::Status answer;  // not of the first step of DeleteMany
-  std::mutex mutex;
-  std::set<std::string> statements;  // RetryIds that were sent
+  // Not for the first step of DeleteMany.
+  void AnswerWith(absl::Status answer) {
+    const MutexLock lock(mutex_);
+    answer_ = std::move(answer);
+  }
+  // The RetryIds that were sent since the last call.
+  std::set<std::string> TakeStatements() {
+    const MutexLock lock(mutex_);
+    return std::exchange(statements_, {});
+  }
 
  private:
   grpc::Status Note(const v1::RetryId& retry) {
-    std::lock_guard lock(mutex);
-    statements.insert(retry.SerializeAsString());
-    return rpc::ToGrpc(answer);
+    MutexLock lock(mutex_);
+    statements_.insert(retry.SerializeAsString());
+    return rpc::ToGrpc(answer_);
   }
+
+  Mutex mutex_;
+  absl::Status answer_ ABSL_GUARDED_BY(mutex_);
+  std::set<std::string> statements_ ABSL_GUARDED_BY(mutex_);
 };
 
 struct WriteResult {
@@ -85,8 +97,7 @@ TEST_F(CliWriteTest, PrintsHowToRepeatAWriteWithUnknownOutcome) {
                                              {"update", "c.c", "{\"_id\": 1}", "{\"$inc\": {\"n\": 1}}"},
                                              {"replace", "c.c", "{\"_id\": 1}", "{\"n\": 1}"},
                                              {"delete", "c.c", "{\"_id\": 1}"}}) {
-    documents_.statements.clear();
-    documents_.answer = Unavailable("shard s1 has no leader");
+    documents_.AnswerWith(Unavailable("shard s1 has no leader"));
     const WriteResult unknown = Terrane(write);
     EXPECT_EQ(unknown.exit, 1);
     EXPECT_THAT(unknown.err,
@@ -96,15 +107,15 @@ TEST_F(CliWriteTest, PrintsHowToRepeatAWriteWithUnknownOutcome) {
     // The words of the printed command.
     std::vector<std::string> again = write;
     again.insert(again.end(), {"--retry-id", unknown.err.substr(unknown.err.size() - 37, 36)});
-    documents_.answer = absl::OkStatus();
+    documents_.AnswerWith(absl::OkStatus());
     const WriteResult repeated = Terrane(again);
     EXPECT_EQ(repeated.exit, 0) << repeated.err;
-    EXPECT_EQ(documents_.statements.size(), 1u) << write[0] << " was sent as another statement";
+    EXPECT_EQ(documents_.TakeStatements().size(), 1u) << write[0] << " was sent as another statement";
   }
 }
 
 TEST_F(CliWriteTest, ReportsUnknownOutcomesInJson) {
-  documents_.answer = Unavailable("shard s1 has no leader");
+  documents_.AnswerWith(Unavailable("shard s1 has no leader"));
   const WriteResult unknown = Terrane({"delete", "c.c", "{}", "--json"});
   EXPECT_EQ(unknown.exit, 1);
   EXPECT_THAT(unknown.err,
@@ -113,22 +124,22 @@ TEST_F(CliWriteTest, ReportsUnknownOutcomesInJson) {
 }
 
 TEST_F(CliWriteTest, PrintsProgressAndResumeCommandWhenADeleteEndsEarly) {
-  documents_.answer = FailedPrecondition("no");
+  documents_.AnswerWith(FailedPrecondition("no"));
   const WriteResult refused = Terrane({"delete", "c.c", "{}", "--multi"});
   EXPECT_EQ(refused.exit, 1);
   EXPECT_THAT(refused.err, ContainsRegex("^error: no\n2 documents were deleted. To do the rest, within 20 minutes:\n"
                                          "  terrane delete c.c '\\{\\}' --multi .*--resume aGFsZg\nLater, "));
-  documents_.answer = Unavailable("shard s1 has no leader");
+  documents_.AnswerWith(Unavailable("shard s1 has no leader"));
   const WriteResult lost = Terrane({"delete", "c.c", "{}", "--multi", "--json"});
   EXPECT_THAT(lost.err, HasSubstr("\"deleted\": 2, \"may_have_happened\": true, \"repeat\": \"terrane delete"));
-  documents_.answer = absl::OkStatus();
+  documents_.AnswerWith(absl::OkStatus());
   const WriteResult resumed = Terrane({"delete", "c.c", "{}", "--multi", "--resume", "aGFsZg"});
   EXPECT_EQ(resumed.exit, 0) << resumed.err;
   EXPECT_EQ(resumed.out, "deleted 4 documents\n");
 }
 
 TEST_F(CliWriteTest, DoesNotOfferToRepeatARefusedWrite) {
-  documents_.answer = FailedPrecondition("no");
+  documents_.AnswerWith(FailedPrecondition("no"));
   const WriteResult refused = Terrane({"delete", "c.c", "{}"});
   EXPECT_EQ(refused.err, "error: no\n");
   server_->Shutdown(std::chrono::milliseconds(0));

@@ -4,6 +4,7 @@
 #include <random>
 
 #include "common/base/hybrid_clock.h"
+#include "common/base/mutex.h"
 #include "common/runtime/clock_jump.h"
 #include "transactions/shards_fixture.h"
 
@@ -81,7 +82,7 @@ class BankTest : public SeveralShardsTest {
       if (IsRefusedForClocks(status)) continue;
       ASSERT_EQ(status, absl::OkStatus());
       ++transfers_;
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       --expected_[ids[0]];
       ++expected_[ids[1]];
     }
@@ -105,7 +106,7 @@ class BankTest : public SeveralShardsTest {
       ASSERT_EQ(first_->Update(kBank, Account(first + static_cast<int64_t>(next)), Bson(R"({"$inc": {"touched": 1}})"))
                     .status(),
                 absl::OkStatus());
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       longest_lock_ = std::max<std::chrono::duration<double>>(longest_lock_, std::chrono::steady_clock::now() - before);
     }
   }
@@ -181,9 +182,9 @@ class BankTest : public SeveralShardsTest {
   std::atomic<bool> has_jumped_far_ = false;
   int far_jumps_ = 0;
   std::atomic<int64_t> refusals_ = 0;
-  std::mutex mutex_;  // guards the next two
-  std::chrono::duration<double> longest_lock_{0};
-  Balances expected_;
+  Mutex mutex_;
+  std::chrono::duration<double> longest_lock_ ABSL_GUARDED_BY(mutex_){0};
+  Balances expected_ ABSL_GUARDED_BY(mutex_);
   v1::ReadChangesRequest stream_;
   Balances streamed_;
   uint64_t stream_time_ = 0;
@@ -225,6 +226,7 @@ TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveProcesses
 
   const Balances last = Snapshot(*first_).value();
   for (const uint64_t now = Read({}).value().complete_time(); streamed_until_ < now;) ASSERT_NO_FATAL_FAILURE(Follow());
+  const MutexLock lock(mutex_);
   for (const auto& [id, balance] : last) {
     EXPECT_EQ(balance, expected_[id]) << id;
     EXPECT_EQ(balance, streamed_[id]) << id;

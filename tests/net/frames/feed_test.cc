@@ -6,10 +6,10 @@
 
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/frames/feed_sender.h"
 #include "net/frames/server.h"
@@ -45,11 +45,11 @@ class FeedTest : public ::testing::Test, public FeedReceiver {
     return message;
   }
   std::vector<std::string> Received() {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     return received_;
   }
 
-  std::mutex mutex_;  // a test that holds it freezes the receiver
+  Mutex mutex_;  // a test that holds it freezes the receiver
   std::unique_ptr<Server> feeds_;
 
  private:
@@ -58,7 +58,7 @@ class FeedTest : public ::testing::Test, public FeedReceiver {
     return [this](std::string_view bytes) {
       v1::FindOneResponse message;
       if (!message.ParseFromString(std::string(bytes))) return false;
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       received_.push_back(message.document());
       return true;
     };
@@ -66,7 +66,7 @@ class FeedTest : public ::testing::Test, public FeedReceiver {
 
   Loops loops_{"feeds", 1};
   std::unique_ptr<Server> port_;
-  std::vector<std::string> received_;
+  std::vector<std::string> received_ ABSL_GUARDED_BY(mutex_);
 };
 
 TEST_F(FeedTest, ShortMessagesDoNotPassLongOnes) {
@@ -94,7 +94,7 @@ TEST_F(FeedTest, TheSenderNoticesAReceiverThatHasStopped) {
 TEST_F(FeedTest, TheSenderGivesUpOnASilentReceiver) {
   auto sender = Connect(/*knows_feeds=*/true, std::chrono::milliseconds(100));
   ASSERT_TRUE(sender.ok()) << sender.status();
-  const std::lock_guard freezes(mutex_);
+  const MutexLock freezes(mutex_);
   ASSERT_TRUE(sender->Add(MessageWith("a")) && sender->Flush());
   EXPECT_TRUE(testing::Await([&] { return !sender->IsAlive(); }));
 }

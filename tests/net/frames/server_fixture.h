@@ -9,10 +9,10 @@
 
 #include <atomic>
 #include <memory>
-#include <mutex>
 #include <string>
 #include <thread>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/runtime/process.h"
 #include "net/frames/blocking_client.h"
@@ -31,7 +31,7 @@ class FramesServerTest : public ::testing::Test {
           if (request->collection() == "fail") return done(Annotate(absl::NotFoundError(request->filter()), "here"));
           response->set_document(request->filter());
           if (request->collection() != "hold") return done(absl::OkStatus());
-          std::lock_guard lock(mutex_);
+          MutexLock lock(mutex_);
           held_call_ = &call;
           held_ = std::move(done);
         });
@@ -75,15 +75,15 @@ class FramesServerTest : public ::testing::Test {
     return response.document();
   }
   bool Holds() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return held_ != nullptr;
   }
   bool HeldCallIsCancelled() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return held_call_->cancelled();
   }
   void Release() {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const Done done = std::exchange(held_, nullptr);
     lock.unlock();
     done(absl::OkStatus());
@@ -97,9 +97,9 @@ class FramesServerTest : public ::testing::Test {
   std::unique_ptr<Server> server_;
 
  private:
-  std::mutex mutex_;
-  const Call* held_call_ = nullptr;
-  Done held_;
+  Mutex mutex_;
+  const Call* held_call_ ABSL_GUARDED_BY(mutex_) = nullptr;
+  Done held_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::frames

@@ -4,6 +4,7 @@
 #include <list>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "net/frames/inbox.h"
 #include "net/frames/outbox.h"
 #include "server_fixture.h"
@@ -66,7 +67,7 @@ class ServerMemoryTest : public FramesServerTest {
           response->mutable_document()->resize(std::stoul(request->filter()));
           ++begun_;
           if (!response->document().empty()) return done(absl::OkStatus());
-          std::lock_guard lock(waiting_mutex_);
+          MutexLock lock(waiting_mutex_);
           waiting_.push_back(std::move(done));
         });
   }
@@ -77,7 +78,7 @@ class ServerMemoryTest : public FramesServerTest {
     ASSERT_TRUE(testing::Await([&] { return passed == 2; }));
   }
   int EndWaiting() {
-    std::unique_lock lock(waiting_mutex_);
+    MutexLock lock(waiting_mutex_);
     const std::vector<Done> waiting = std::exchange(waiting_, {});
     lock.unlock();
     for (const Done& done : waiting) done(absl::OkStatus());
@@ -85,8 +86,8 @@ class ServerMemoryTest : public FramesServerTest {
   }
 
   std::atomic<int> begun_ = 0;
-  std::mutex waiting_mutex_;
-  std::vector<Done> waiting_;
+  Mutex waiting_mutex_;
+  std::vector<Done> waiting_ ABSL_GUARDED_BY(waiting_mutex_);
 };
 
 TEST_F(ServerMemoryTest, BeginsNoMoreRequestsWhileTheirClientReadsNoAnswers) {

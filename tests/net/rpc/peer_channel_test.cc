@@ -4,9 +4,9 @@
 #include <grpcpp/grpcpp.h>
 #include <gtest/gtest.h>
 
-#include <condition_variable>
 #include <thread>
 
+#include "common/base/mutex.h"
 #include "net/rpc/server.h"
 #include "net/rpc/unary.h"
 #include "support/certificates.h"
@@ -49,13 +49,13 @@ class LeapingClock final : public Clock {
 class NameServer {
  public:
   void Answer(std::optional<absl::StatusOr<HostAddresses::List>> answer) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     answer_ = std::move(answer);
     questions_ = 0;
     changed_.notify_all();
   }
   absl::StatusOr<HostAddresses::List> Ask() {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     ++questions_;
     while (!answer_) changed_.wait(lock);
     return *answer_;
@@ -63,9 +63,9 @@ class NameServer {
   int questions() const { return questions_; }
 
  private:
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  std::optional<absl::StatusOr<HostAddresses::List>> answer_;
+  Mutex mutex_;
+  ConditionVariable changed_;
+  std::optional<absl::StatusOr<HostAddresses::List>> answer_ ABSL_GUARDED_BY(mutex_);
   std::atomic<int> questions_{0};  // since the answer has changed
 };
 
