@@ -1,18 +1,18 @@
 #include "common/runtime/metrics.h"
 
 #include <charconv>
-#include <mutex>
 #include <set>
 
 #include "common/base/buckets.h"
+#include "common/base/mutex.h"
 #include "common/base/strings.h"
 
 namespace terrane::metrics {
 namespace {
 
 struct Sources {
-  std::mutex mutex;
-  std::set<const std::function<void(Page*)>*> writers;
+  Mutex mutex;
+  std::set<const std::function<void(Page*)>*> writers ABSL_GUARDED_BY(mutex);
 };
 
 // Never destroyed, because a source may live until the process ends.
@@ -90,19 +90,22 @@ std::string Page::Text() const {
 }
 
 Source::Source(std::function<void(Page*)> write) : write_(std::move(write)) {
-  std::lock_guard lock(AllSources().mutex);
-  AllSources().writers.insert(&write_);
+  Sources& sources = AllSources();
+  const MutexLock lock(sources.mutex);
+  sources.writers.insert(&write_);
 }
 
 Source::~Source() {
-  std::lock_guard lock(AllSources().mutex);
-  AllSources().writers.erase(&write_);
+  Sources& sources = AllSources();
+  const MutexLock lock(sources.mutex);
+  sources.writers.erase(&write_);
 }
 
 std::string Scrape() {
   Page page;
-  std::lock_guard lock(AllSources().mutex);
-  for (const auto* write : AllSources().writers) (*write)(&page);
+  Sources& sources = AllSources();
+  const MutexLock lock(sources.mutex);
+  for (const auto* write : sources.writers) (*write)(&page);
   return page.Text();
 }
 

@@ -129,7 +129,7 @@ class GatewayImpl final : public Gateway {
 
  private:
   bool HasPeers() {
-    std::lock_guard lock(shared_.peers_mutex);
+    const MutexLock lock(shared_.peers_mutex);
     return !shared_.peers.empty();
   }
   // How many have begun. Without getMore, which a change stream sends all the time.

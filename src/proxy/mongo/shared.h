@@ -3,10 +3,10 @@
 
 #include <atomic>
 #include <functional>
-#include <mutex>
 #include <set>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "common/runtime/budget.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/machine_cores.h"
@@ -43,7 +43,7 @@ struct Peer {
   std::optional<Login> login;
   bool introduced = false;          // it has described itself in a hello
   std::optional<int64_t> streamed;  // the counter of the topology in the last answer of its stream of hellos
-  std::string application;          // written under Shared::peers_mutex, like the next one
+  std::string application;          // like the next one, written by `loop` under Shared::peers_mutex
   std::string description;          // BSON, from its first hello
   const frames::Loop* const loop = frames::Loop::Current();
   Command* command = nullptr;  // the running one; only for that loop
@@ -82,8 +82,8 @@ struct Shared {
   std::atomic<double> sync_delay{60};
   std::atomic<bool> changes_zones{false};  // such commands read and then write, so they take turns
 
-  std::mutex peers_mutex;
-  std::set<Peer*> peers;
+  Mutex peers_mutex;
+  std::set<Peer*> peers ABSL_GUARDED_BY(peers_mutex);
   std::atomic<int32_t> connections_made{0};
 };
 

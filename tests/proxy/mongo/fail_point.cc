@@ -37,7 +37,7 @@ absl::Status FailPoint::Configure(Command& command) {
     return Error(Code::kBadValue, "the only fail points are failCommand and failGetMoreAfterCursorCheckout");
   if (mode != "off" && mode != "alwaysOn")
     return Error(Code::kBadValue, "mode must be off, alwaysOn, {times} or {skip}");
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   data_ = arguments.Document("data");
   if (in_cursor) {
     const int64_t code = Arguments("data", data_).Count("errorCode").value_or(1);
@@ -51,7 +51,7 @@ absl::Status FailPoint::Configure(Command& command) {
 }
 
 std::string FailPoint::Trigger(const Command& command) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (times_left_ == 0) return "";
   Arguments data("data", data_);
   const Value name = Value::String(command.name == "ismaster" ? "isMaster" : command.name);

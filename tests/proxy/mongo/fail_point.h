@@ -1,9 +1,9 @@
 // configureFailPoint with failCommand, by which the test suites of drivers make commands fail. Only test programs have it.
 #pragma once
 
-#include <mutex>
 #include <string>
 
+#include "common/base/mutex.h"
 #include "proxy/mongo/command.h"
 
 namespace terrane::mongo {
@@ -19,10 +19,10 @@ class FailPoint {
   // The `data` of the fail point if it applies to this command; else empty.
   std::string Trigger(const Command& command);
 
-  std::mutex mutex_;
-  std::string data_;
-  int64_t skips_left_ = 0;
-  int64_t times_left_ = 0;
+  Mutex mutex_;
+  std::string data_ ABSL_GUARDED_BY(mutex_);
+  int64_t skips_left_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t times_left_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane::mongo

@@ -82,7 +82,7 @@ class ActivityReport {
       by_connection.emplace(session->connection, std::move(report));
     }
     if (by_connection.empty()) return;
-    std::unique_lock lock(shared_.peers_mutex);
+    MutexLock lock(shared_.peers_mutex);
     for (const Peer* const peer : shared_.peers) {
       for (auto [one, end] = by_connection.equal_range(peer->id); one != end; ++one)
         AppendClientOf(*peer, &one->second);

@@ -35,14 +35,14 @@ class Counters {
   template <typename What>
   void Add(What what, int64_t amount = 1) {
     if (amount == 0) return;
-    stripes_[Stripes::OfThisCore()].value[static_cast<size_t>(what)].fetch_add(amount, std::memory_order_relaxed);
+    stripes_.AtomicsAt(Stripes::OfThisCore())[static_cast<size_t>(what)].fetch_add(amount, std::memory_order_relaxed);
   }
 
   template <typename What>
   int64_t operator[](What what) const {
     int64_t sum = 0;
     for (size_t i = 0; i < Stripes::kCount; ++i)
-      sum += stripes_[i].value[static_cast<size_t>(what)].load(std::memory_order_relaxed);
+      sum += stripes_.AtomicsAt(i)[static_cast<size_t>(what)].load(std::memory_order_relaxed);
     return sum;
   }
 

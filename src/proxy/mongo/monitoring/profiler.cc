@@ -112,38 +112,38 @@ void Profiler::Note(const Command& command, const workload::Query& query, const 
 
 bool Profiler::IsSampled() {
   constexpr int64_t kSteps = 1'000'000;
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return static_cast<double>(random_.Between(0, kSteps - 1)) < sample_rate_ * kSteps;
 }
 
 void Profiler::Keep(std::string_view database, std::string entry) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   bytes_ += entry.size();
   entries_.emplace_back(database, std::move(entry));
   for (; bytes_ > kMostProfileBytes; entries_.pop_front()) bytes_ -= entries_.front().second.size();
 }
 
 void Profiler::KeepLine(std::string line) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++written_lines_;
   lines_.push_back({Clock::System()->Wall(), std::move(line)});
   if (lines_.size() > kMostLines) lines_.pop_front();
 }
 
 void Profiler::SetUsualLevel(int level) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   usual_level_ = level;
   if (level > 0) any_is_on_ = true;
 }
 
 Profiler::Setting Profiler::SettingOf(std::string_view database) const {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = settings_.find(database);
   return found == settings_.end() ? Setting{.level = usual_level_} : found->second;
 }
 
 absl::Status Profiler::Set(std::string_view database, Setting setting) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (setting.level == usual_level_ && setting.filter.empty()) {
     settings_.erase(std::string(database));
   } else if (settings_.size() < kMostProfiledDatabases || settings_.contains(database)) {
@@ -156,7 +156,7 @@ absl::Status Profiler::Set(std::string_view database, Setting setting) {
 }
 
 Documents Profiler::EntriesOf(std::string_view database) const {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Documents documents;
   for (const auto& [of, entry] : entries_) {
     if (of == database) documents.push_back(entry);
@@ -167,14 +167,14 @@ Documents Profiler::EntriesOf(std::string_view database) const {
 absl::Status Profiler::Drop(std::string_view database) {
   if (SettingOf(database).level > 0)
     return Error(Code::kIllegalOperation, "turn off profiling before dropping system.profile collection");
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const auto& [of, entry] : entries_) bytes_ -= of == database ? entry.size() : 0;
   std::erase_if(entries_, [database](const auto& entry) { return entry.first == database; });
   return absl::OkStatus();
 }
 
 std::pair<std::vector<Profiler::Line>, int64_t> Profiler::SlowLines() const {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return {{lines_.begin(), lines_.end()}, written_lines_};
 }
 

@@ -4,7 +4,6 @@
 #include <atomic>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 
@@ -12,6 +11,7 @@
 #include "cluster/access/actions.h"
 #include "cluster/workload/query_shape.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/base/search_work.h"
 #include "proxy/mongo/bson.h"
@@ -69,14 +69,14 @@ class Profiler {
   std::atomic<bool> any_is_on_{false};
   std::atomic<double> sample_rate_{1};
   std::atomic<int64_t> next_id_{1};
-  mutable std::mutex mutex_;
-  int usual_level_ = 0;
-  Random random_{Random::SystemSeed()};
-  std::map<std::string, Setting, std::less<>> settings_;
-  std::deque<std::pair<std::string, std::string>> entries_;  // database and document
-  size_t bytes_ = 0;                                         // of entries_
-  std::deque<Line> lines_;
-  int64_t written_lines_ = 0;
+  mutable Mutex mutex_;
+  int usual_level_ ABSL_GUARDED_BY(mutex_) = 0;
+  Random random_ ABSL_GUARDED_BY(mutex_){Random::SystemSeed()};
+  std::map<std::string, Setting, std::less<>> settings_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::pair<std::string, std::string>> entries_ ABSL_GUARDED_BY(mutex_);  // database and document
+  size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;                                         // of entries_
+  std::deque<Line> lines_ ABSL_GUARDED_BY(mutex_);
+  int64_t written_lines_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane::mongo

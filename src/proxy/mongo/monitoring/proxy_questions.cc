@@ -57,7 +57,7 @@ void VisitPeers(Shared& shared, const std::function<void(Peer&)>& visit) {
     const auto visited = std::make_shared<std::promise<void>>();
     const std::future<void> future = visited->get_future();
     loops[i].Post([&shared, &visit, visited, loop = &loops[i]] {
-      std::unique_lock lock(shared.peers_mutex);
+      MutexLock lock(shared.peers_mutex);
       for (Peer* const peer : shared.peers) {
         if (peer->loop == loop) visit(*peer);
       }

@@ -28,7 +28,7 @@ struct PeerCounts {
 
 PeerCounts CountPeers(Shared& shared) {
   PeerCounts counts;
-  const std::lock_guard lock(shared.peers_mutex);
+  const MutexLock lock(shared.peers_mutex);
   for (const Peer* const peer : shared.peers) {
     const Doing doing = peer->doing.load(std::memory_order_relaxed);
     ++counts.all;

@@ -19,36 +19,36 @@ void RecordSample(const Usage::Sample& sample, v1::CollectionUsage* usage) {
 
 void Usage::AddCommand(std::string_view name, bool failed, const Sample& sample) {
   Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
-  const std::lock_guard lock(stripe.mutex);
+  const MutexLock lock(stripe.mutex);
   auto& [known_name, calls] = stripe.value.calls[name.data()];
   known_name = name;
   ++calls.total;
   if (failed) ++calls.failed;
   RecordSample(sample, &stripe.value.latencies);
-  Queue(sample, &stripe.value);
+  Queue(sample, &stripe);
 }
 
 void Usage::AddPart(const Sample& sample) {
   Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
-  const std::lock_guard lock(stripe.mutex);
-  Queue(sample, &stripe.value);
+  const MutexLock lock(stripe.mutex);
+  Queue(sample, &stripe);
 }
 
 void Usage::AddTransaction(int64_t micros) {
   Stripes::Stripe& stripe = stripes_[Stripes::OfThisCore()];
-  const std::lock_guard lock(stripe.mutex);
+  const MutexLock lock(stripe.mutex);
   RecordLatency(micros, &stripe.value.transactions);
 }
 
-void Usage::Queue(const Sample& sample, OfCore* core) {
+void Usage::Queue(const Sample& sample, Stripes::Stripe* stripe) {
   constexpr size_t kBatch = 128;
   if (sample.collection == 0) return;
-  core->waiting.push_back(sample);
-  if (core->waiting.size() % kBatch != 0) return;
-  const std::unique_lock lock(collections_mutex_, std::try_to_lock);
-  if (!lock) return;
-  Merge(core->waiting);
-  core->waiting.clear();
+  stripe->value.waiting.push_back(sample);
+  if (stripe->value.waiting.size() % kBatch != 0) return;
+  if (!collections_mutex_.try_lock()) return;
+  const MutexLock lock(collections_mutex_, std::adopt_lock);
+  Merge(stripe->value.waiting);
+  stripe->value.waiting.clear();
 }
 
 void Usage::Merge(const std::vector<Sample>& samples) {
@@ -63,8 +63,9 @@ void Usage::Merge(const std::vector<Sample>& samples) {
 
 void Usage::MergeAll() {
   for (size_t i = 0; i < Stripes::kCount; ++i) {
-    std::unique_lock lock(stripes_[i].mutex);
-    const std::vector<Sample> samples = std::exchange(stripes_[i].value.waiting, {});
+    Stripes::Stripe& stripe = stripes_[i];
+    MutexLock lock(stripe.mutex);
+    const std::vector<Sample> samples = std::exchange(stripe.value.waiting, {});
     lock.unlock();
     Merge(samples);
   }
@@ -73,21 +74,21 @@ void Usage::MergeAll() {
 Usage::Totals Usage::Sum() const {
   Totals totals;
   for (size_t i = 0; i < Stripes::kCount; ++i) {
-    const std::lock_guard lock(stripes_[i].mutex);
-    const OfCore& core = stripes_[i].value;
-    for (const auto& [address, named] : core.calls) {
+    Stripes::Stripe& stripe = stripes_[i];
+    const MutexLock lock(stripe.mutex);
+    for (const auto& [address, named] : stripe.value.calls) {
       Calls& sum = totals.calls[named.first];
       sum.total += named.second.total;
       sum.failed += named.second.failed;
     }
-    AddUsage(core.latencies, &totals.latencies);
-    AddLatencies(core.transactions, &totals.transactions);
+    AddUsage(stripe.value.latencies, &totals.latencies);
+    AddLatencies(stripe.value.transactions, &totals.transactions);
   }
   return totals;
 }
 
 std::vector<Usage::Times> Usage::TimesOfCollections() {
-  const std::lock_guard lock(collections_mutex_);
+  const MutexLock lock(collections_mutex_);
   MergeAll();
   std::vector<Times> all;
   all.reserve(collections_.size());
@@ -101,14 +102,14 @@ std::vector<Usage::Times> Usage::TimesOfCollections() {
 }
 
 v1::CollectionUsage Usage::Of(uint32_t collection) {
-  const std::lock_guard lock(collections_mutex_);
+  const MutexLock lock(collections_mutex_);
   MergeAll();
   const auto found = collections_.find(collection);
   return found == collections_.end() ? v1::CollectionUsage() : found->second.latencies;
 }
 
 void Usage::ForgetDropped(const std::function<bool(uint32_t)>& exists) {
-  const std::lock_guard lock(collections_mutex_);
+  const MutexLock lock(collections_mutex_);
   MergeAll();
   absl::erase_if(collections_, [&](const auto& entry) { return !exists(entry.first); });
 }

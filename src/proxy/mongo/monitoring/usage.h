@@ -7,12 +7,12 @@
 #include <array>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <string_view>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/node_hash_map.h"
+#include "common/base/mutex.h"
 #include "proxy/mongo/monitoring/counters.h"
 #include "terrane/v1/proxy_questions.pb.h"
 
@@ -77,15 +77,13 @@ class Usage {
   };
   using Stripes = CoreStripes<OfCore>;
 
-  // REQUIRES: the mutex of the stripe
-  void Queue(const Sample& sample, OfCore* core);
-  // Both REQUIRE collections_mutex_.
-  void Merge(const std::vector<Sample>& samples);
-  void MergeAll();
+  void Queue(const Sample& sample, Stripes::Stripe* stripe) ABSL_EXCLUSIVE_LOCKS_REQUIRED(stripe->mutex);
+  void Merge(const std::vector<Sample>& samples) ABSL_EXCLUSIVE_LOCKS_REQUIRED(collections_mutex_);
+  void MergeAll() ABSL_EXCLUSIVE_LOCKS_REQUIRED(collections_mutex_);
 
   Stripes stripes_;
-  std::mutex collections_mutex_;  // a command never waits for it
-  absl::node_hash_map<uint32_t, OfCollection> collections_;
+  Mutex collections_mutex_;  // a command never waits for it
+  absl::node_hash_map<uint32_t, OfCollection> collections_ ABSL_GUARDED_BY(collections_mutex_);
 };
 
 }  // namespace terrane::mongo

@@ -52,23 +52,25 @@ Verbosity::Verbosity() {
 }
 
 absl::Status Verbosity::Change(ValueView change) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Levels next = levels_;
   TERRANE_RETURN_IF_ERROR(ChangeLogLevels("", change, &next));
   levels_ = std::move(next);
-  const auto is_on = [this](const char* path) { return (levels_[path] < 0 ? levels_[""] : levels_[path]) > 0; };
+  const auto is_on = [this](const char* path) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return (levels_[path] < 0 ? levels_[""] : levels_[path]) > 0;
+  };
   logs_commands_ = is_on("command") || is_on("query") || is_on("write");
   SetDebugLogging(std::ranges::any_of(levels_, [](const auto& entry) { return entry.second > 0; }));
   return absl::OkStatus();
 }
 
 Builder Verbosity::Show() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return ShowLogLevels("", levels_);
 }
 
 int32_t Verbosity::OfRoot() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return levels_.at("");
 }
 

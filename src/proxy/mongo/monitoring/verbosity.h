@@ -3,10 +3,10 @@
 
 #include <atomic>
 #include <map>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "proxy/mongo/bson.h"
 
 namespace terrane::mongo {
@@ -28,8 +28,8 @@ class Verbosity {
   std::atomic<bool> quiet{false};  // new connections are not logged
 
  private:
-  mutable std::mutex mutex_;
-  Levels levels_;
+  mutable Mutex mutex_;
+  Levels levels_ ABSL_GUARDED_BY(mutex_);
   std::atomic<bool> logs_commands_{false};
 };
 

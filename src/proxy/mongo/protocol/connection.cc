@@ -32,13 +32,13 @@ class Connection final : public frames::Loop::Watcher,
     setsockopt(stream_->fd(), IPPROTO_TCP, TCP_USER_TIMEOUT, &patience, sizeof patience);
     peer_.id = ++shared_.connections_made;
     peer_.address = stream_->origin().address;
-    std::lock_guard lock(shared_.peers_mutex);
+    const MutexLock lock(shared_.peers_mutex);
     shared_.peers.insert(&peer_);
     one_too_many_ = std::cmp_greater(shared_.peers.size(), shared_.max_connections);
     if (one_too_many_) shared_.counters.Add(Counter::kRejectedConnections);
   }
   ~Connection() override {
-    std::lock_guard lock(shared_.peers_mutex);
+    const MutexLock lock(shared_.peers_mutex);
     shared_.peers.erase(&peer_);
   }
 

@@ -13,7 +13,7 @@ Cursor::~Cursor() {
 }
 
 absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTime now) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (entries_.size() >= kMost) {
     return Error(Code::kExceededMemoryLimit, "this proxy has ", kMost,
                  " open cursors; close those that are not read to their end");
@@ -29,7 +29,7 @@ absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTi
 
 absl::StatusOr<std::shared_ptr<Cursor>> Cursors::Borrow(int64_t id, std::string_view collection,
                                                         std::string_view user) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end()) return Error(Code::kCursorNotFound, "cursor id ", id, " not found");
   Entry& entry = found->second;
@@ -44,24 +44,24 @@ absl::StatusOr<std::shared_ptr<Cursor>> Cursors::Borrow(int64_t id, std::string_
 }
 
 void Cursors::GiveBack(int64_t id, MonotonicTime now) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto found = entries_.find(id); found != entries_.end()) found->second.idle_since = now;
 }
 
 bool Cursors::AwaitsChanges(int64_t id) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   return found != entries_.end() && (found->second.cursor->changes != nullptr || found->second.cursor->tail != nullptr);
 }
 
 bool Cursors::IsChangeStream(int64_t id) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   return found != entries_.end() && found->second.cursor->changes != nullptr;
 }
 
 bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (const auto found = entries_.find(id); user && found != entries_.end() && found->second.cursor->user != *user)
     return false;
   const auto removed = entries_.extract(id);
@@ -72,7 +72,7 @@ bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {
 
 void Cursors::RemoveIf(const std::function<bool(const Entry&)>& condition) {
   std::map<int64_t, Entry> removed;
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto next = entries_.begin(); next != entries_.end();) {
     const auto entry = next++;
     if (!condition(entry->second)) continue;
@@ -87,7 +87,7 @@ void Cursors::KillIf(const std::function<bool(const Cursor&)>& condition) {
 
 void Cursors::KillOfTransaction(std::string_view session) {
   std::map<int64_t, Entry> removed;
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto next = of_transactions_.lower_bound({std::string(session), 0});
   for (; next != of_transactions_.end() && next->first == session; next = of_transactions_.erase(next))
     removed.insert(entries_.extract(next->second));
@@ -95,6 +95,7 @@ void Cursors::KillOfTransaction(std::string_view session) {
 
 void Cursors::Expire(MonotonicTime now) {
   RemoveIf([this, now](const Entry& entry) {
+    mutex_.AssumeHeld();
     std::chrono::milliseconds limit = idle_time;
     if (entry.cursor->never_expires) limit = std::max<std::chrono::milliseconds>(limit, kLongestIdleTime);
     if (entry.cursor->in_transaction) limit = kTransactionLifetime;
@@ -105,7 +106,7 @@ void Cursors::Expire(MonotonicTime now) {
 }
 
 bool Cursors::AnyUsedSince(MonotonicTime time) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return std::ranges::any_of(entries_, [time](const auto& one) {
     const Entry& entry = one.second;
     return entry.cursor->changes == nullptr && entry.cursor->tail == nullptr && entry.idle_since.value_or(time) >= time;
@@ -113,7 +114,7 @@ bool Cursors::AnyUsedSince(MonotonicTime time) {
 }
 
 void Cursors::NoteOrigin(int64_t id, std::string command, bool awaits) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end()) return;
   found->second.history.command = std::move(command);
@@ -121,7 +122,7 @@ void Cursors::NoteOrigin(int64_t id, std::string command, bool awaits) {
 }
 
 void Cursors::NoteBatch(int64_t id, int64_t documents) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end()) return;
   ++found->second.history.batches;
@@ -129,7 +130,7 @@ void Cursors::NoteBatch(int64_t id, int64_t documents) {
 }
 
 std::optional<Cursors::Facts> Cursors::FactsOf(int64_t id) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = entries_.find(id);
   if (found == entries_.end()) return std::nullopt;
   const Cursor& cursor = *found->second.cursor;
@@ -144,7 +145,7 @@ std::optional<Cursors::Facts> Cursors::FactsOf(int64_t id) {
 }
 
 std::vector<int64_t> Cursors::IdleIds() {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::vector<int64_t> ids;
   for (const auto& [id, entry] : entries_) {
     if (entry.idle_since) ids.push_back(id);
@@ -153,7 +154,7 @@ std::vector<int64_t> Cursors::IdleIds() {
 }
 
 Cursors::Counts Cursors::Count() {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Counts counts{.opened = opened_, .expired = expired_, .open = std::ssize(entries_)};
   for (const auto& [id, entry] : entries_) {
     if (!entry.idle_since) ++counts.borrowed;

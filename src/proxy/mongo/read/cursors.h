@@ -5,13 +5,13 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "cluster/access/actions.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/random.h"
 #include "common/runtime/budget.h"
 #include "proxy/mongo/read/results.h"
@@ -117,14 +117,16 @@ class Cursors {
     std::optional<MonotonicTime> idle_since;  // nullopt: it is borrowed
     History history;
   };
+  // `condition` runs under the lock.
   void RemoveIf(const std::function<bool(const Entry&)>& condition);
 
-  std::mutex mutex_;  // no cursor is destroyed under it, because that resumes its statement
-  Random random_{Random::SystemSeed()};
-  std::map<int64_t, Entry> entries_;
-  int64_t opened_ = 0;
-  int64_t expired_ = 0;
-  std::set<std::pair<std::string, int64_t>> of_transactions_;  // session and id of the entries with in_transaction
+  Mutex mutex_;  // no cursor is destroyed under it, because that resumes its statement
+  Random random_ ABSL_GUARDED_BY(mutex_){Random::SystemSeed()};
+  std::map<int64_t, Entry> entries_ ABSL_GUARDED_BY(mutex_);
+  int64_t opened_ ABSL_GUARDED_BY(mutex_) = 0;
+  int64_t expired_ ABSL_GUARDED_BY(mutex_) = 0;
+  // The session and the id of each entry with in_transaction.
+  std::set<std::pair<std::string, int64_t>> of_transactions_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::mongo

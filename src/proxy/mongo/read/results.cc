@@ -9,14 +9,14 @@ constexpr size_t kElementBytes = 10;  // type and name of an element of the batc
 
 }  // namespace
 
-Results::Results(Budget* memory, CallCounter* running) : running_(running), budget_(*memory), memory_(memory) {
+Results::Results(Budget* memory, CallCounter* running) : budget_(*memory), running_(running), memory_(memory) {
   running_->Begin();
 }
 
 absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
   const auto full = [batch] { return static_cast<int64_t>(batch->documents.size()) >= batch->most_documents; };
   std::vector<std::function<void(bool)>> taken;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (!error_.ok()) return error_;
   while (!pages_.empty() && !full()) {
     Page& page = pages_.front();
@@ -46,7 +46,7 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
 }
 
 void Results::WhenMore(frames::Done done) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (pages_.empty() && running_ != nullptr && error_.ok()) {
     waiter_ = std::move(done);
     return;
@@ -56,7 +56,7 @@ void Results::WhenMore(frames::Done done) {
 }
 
 void Results::Abandon(absl::Status why) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   error_.Update(std::move(why));
   call_.MarkCancelled();
   const std::deque<Page> pages = std::exchange(pages_, {});
@@ -71,7 +71,7 @@ void Results::Abandon(absl::Status why) {
 }
 
 std::optional<std::string> Results::TokenAtLimit() {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return received_ == find.limit() ? std::optional(token_) : std::nullopt;
 }
 
@@ -86,7 +86,7 @@ bool Results::Keep(proxy::FoundPage* page, const std::function<void(bool)>& take
 }
 
 void Results::WriteThen(proxy::FoundPage page, std::function<void(bool)> then) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const bool goes_on = WantsMore();
   if (!Keep(&page, goes_on ? nullptr : then)) {
     const bool wanted = error_.ok();
@@ -100,7 +100,7 @@ void Results::WriteThen(proxy::FoundPage page, std::function<void(bool)> then) {
 }
 
 void Results::WriteAndFinish(proxy::FoundPage page, absl::Status status) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (running_ == nullptr) return;
   error_.Update(std::move(status));
   Keep(&page, nullptr);

@@ -5,13 +5,13 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/base/packed_strings.h"
 #include "common/runtime/budget.h"
 #include "common/runtime/call_counter.h"
@@ -72,23 +72,24 @@ class Results final : public proxy::FindStream {
     std::function<void(bool)> taken;  // null: the statement does not wait for it
     size_t next = 0;                  // the first document that is still here; there is at least one
   };
-  // REQUIRES: mutex_. Returns false if the page is not needed.
-  bool Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken);
-  // REQUIRES: mutex_.
-  bool WantsMore() const { return bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4; }
+  // Returns false if the page is not needed.
+  bool Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool WantsMore() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4;
+  }
 
   frames::Call call_{std::nullopt};
-  std::mutex mutex_;
-  CallCounter* running_;  // null: the statement has finished
   const Budget& budget_;
-  int64_t bytes_ahead_ = 0;
-  Budget::Share memory_;
-  std::deque<Page> pages_;
-  int64_t bytes_ = 0;     // of pages_
-  int64_t received_ = 0;  // documents
-  std::string token_;     // of the last page
-  absl::Status error_;
-  frames::Done waiter_;
+  Mutex mutex_;
+  CallCounter* running_ ABSL_GUARDED_BY(mutex_);  // null: the statement has finished
+  int64_t bytes_ahead_ ABSL_GUARDED_BY(mutex_) = 0;
+  Budget::Share memory_ ABSL_GUARDED_BY(mutex_);
+  std::deque<Page> pages_ ABSL_GUARDED_BY(mutex_);
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;     // of pages_
+  int64_t received_ ABSL_GUARDED_BY(mutex_) = 0;  // documents
+  std::string token_ ABSL_GUARDED_BY(mutex_);     // of the last page
+  absl::Status error_ ABSL_GUARDED_BY(mutex_);
+  frames::Done waiter_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::mongo

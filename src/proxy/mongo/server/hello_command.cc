@@ -26,7 +26,7 @@ absl::Status Introduce(Command& command, std::string_view client) {
             {{"client", command.peer.address}, {"about", document::ToRelaxedJson(client)}});
   }
   const std::optional<ValueView> name = document::FindField(client, "application.name");
-  std::lock_guard lock(command.shared.peers_mutex);
+  const MutexLock lock(command.shared.peers_mutex);
   command.peer.description = client;
   if (name && name->type() == Type::kString) command.peer.application = name->AsString();
   return absl::OkStatus();

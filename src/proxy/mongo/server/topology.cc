@@ -7,11 +7,14 @@ void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std
   pose_ = Pose::kReplicaSet;
   set_name_ = name;
   region_ = region;
-  state_.set.add_hosts(address);
-  state_.set.set_me(address);
-  advertised_ = address;
+  {
+    const MutexLock lock(mutex_);
+    state_.set.add_hosts(address);
+    state_.set.set_me(address);
+    advertised_ = address;
+  }
   heartbeats_ = std::thread([this, admin] {
-    for (std::unique_lock lock(mutex_); !state_.stops; lock.lock()) {
+    for (MutexLock lock(mutex_); !state_.stops; lock.lock()) {
       const std::string current = advertised_;
       lock.unlock();
       SendHeartbeats(admin, current);
@@ -20,7 +23,7 @@ void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std
 }
 
 void Topology::Advertise(std::string address) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   advertised_ = std::move(address);
   leaves_.notify_all();
 }
@@ -32,45 +35,40 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
   request.set_region(region_);
   while (true) {
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       request.set_declines(Clock::System()->Now() < declines_until_);
     }
     v1::ReplicaSetView view;
     const absl::Status status =
         admin->Run(frames::Call(Clock::System()->Now() + kBetweenHeartbeats), "", request, &view);
     if (request.leaves()) return;
-    if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString()) {
-      std::unique_lock lock(mutex_);
-      state_.set = *request.mutable_known() = view;
-      Changed(std::move(lock));
-    }
-    std::unique_lock lock(mutex_);
+    if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString())
+      Change([&](State& state) { state.set = *request.mutable_known() = view; });
+    MutexLock lock(mutex_);
     if (status.ok()) state_.heard = Clock::System()->Wall();
-    request.set_leaves(
-        leaves_.wait_for(lock, kBetweenHeartbeats, [&] { return state_.stops || advertised_ != address; }));
+    const auto leaves = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return state_.stops || advertised_ != address; };
+    request.set_leaves(leaves_.wait_for(lock, kBetweenHeartbeats, leaves));
   }
 }
 
 void Topology::DeclineUntil(MonotonicTime time) {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   declines_until_ = time;
 }
 
 void Topology::SetCutOff(bool is_cut_off) {
-  std::unique_lock lock(mutex_);
-  state_.is_cut_off = is_cut_off;
-  Changed(std::move(lock));
+  Change([is_cut_off](State& state) { state.is_cut_off = is_cut_off; });
 }
 
 void Topology::Stop() {
-  std::unique_lock lock(mutex_);
-  state_.stops = true;
-  Changed(std::move(lock));
+  Change([](State& state) { state.stops = true; });
   leaves_.notify_all();
   if (heartbeats_.joinable()) heartbeats_.join();
 }
 
-void Topology::Changed(std::unique_lock<std::mutex> lock) {
+void Topology::Change(absl::FunctionRef<void(State&)> change) {
+  MutexLock lock(mutex_);
+  change(state_);
   ++state_.counter;
   changed_.notify_all();
   const std::map<int32_t, frames::Done> waiting = std::exchange(waiting_, {});
@@ -79,12 +77,12 @@ void Topology::Changed(std::unique_lock<std::mutex> lock) {
 }
 
 Topology::State Topology::Get() {
-  std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return state_;
 }
 
 void Topology::Await(int32_t connection, int64_t counter, frames::Done done) {
-  if (std::lock_guard lock(mutex_); counter == state_.counter && !state_.stops) {
+  if (const MutexLock lock(mutex_); counter == state_.counter && !state_.stops) {
     waiting_[connection] = std::move(done);
     return;
   }
@@ -92,12 +90,12 @@ void Topology::Await(int32_t connection, int64_t counter, frames::Done done) {
 }
 
 bool Topology::BlockUntil(std::chrono::milliseconds limit, const std::function<bool(const State&)>& condition) {
-  std::unique_lock lock(mutex_);
-  return changed_.wait_for(lock, limit, [&] { return condition(state_); });
+  MutexLock lock(mutex_);
+  return changed_.wait_for(lock, limit, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return condition(state_); });
 }
 
 void Topology::Wake(int32_t connection) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto waiting = waiting_.extract(connection);
   lock.unlock();
   if (waiting) waiting.mapped()(absl::OkStatus());

@@ -1,12 +1,12 @@
 // What `hello` says of this proxy and the others, and the drivers that wait for a change of it.
 #pragma once
 
-#include <condition_variable>
 #include <map>
-#include <mutex>
 #include <string>
 #include <thread>
 
+#include "absl/functional/function_ref.h"
+#include "common/base/mutex.h"
 #include "net/frames/call.h"
 #include "proxy/server/admin_calls.h"
 #include "terrane/v1/metadata.pb.h"
@@ -33,7 +33,9 @@ class Topology {
   // The member leaves the set, and soon returns with this address.
   void Advertise(std::string address);
   // Drivers should ask again, although the state is the same.
-  void NoteChange() { Changed(std::unique_lock(mutex_)); }
+  void NoteChange() {
+    Change([](State&) {});
+  }
   // Call it before the first request.
   void PoseAsStandalone() { pose_ = Pose::kStandalone; }
   // Until then, this proxy is the primary only if no other one can be.
@@ -53,18 +55,19 @@ class Topology {
 
  private:
   void SendHeartbeats(proxy::AdminCalls* admin, const std::string& address);
-  void Changed(std::unique_lock<std::mutex> lock);
+  // Calls `change` under the lock, and then tells all who wait.
+  void Change(absl::FunctionRef<void(State&)> change) ABSL_LOCKS_EXCLUDED(mutex_);
 
   Pose pose_ = Pose::kMongos;
   std::string set_name_;
   std::string region_;
-  std::mutex mutex_;
-  std::condition_variable leaves_;
-  std::condition_variable changed_;
-  State state_;
-  MonotonicTime declines_until_{};
-  std::string advertised_;
-  std::map<int32_t, frames::Done> waiting_;
+  Mutex mutex_;
+  ConditionVariable leaves_;
+  ConditionVariable changed_;
+  State state_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime declines_until_ ABSL_GUARDED_BY(mutex_){};
+  std::string advertised_ ABSL_GUARDED_BY(mutex_);
+  std::map<int32_t, frames::Done> waiting_ ABSL_GUARDED_BY(mutex_);
   std::thread heartbeats_;
 };
 

@@ -31,7 +31,7 @@ void Sessions::IfKnown(std::string_view name, const Change& change) {
   const Session::Bytes key = SessionBytes(name);
   if (name.size() != key.size()) return;
   Part& part = PartOf(key);
-  const std::lock_guard lock(part.mutex);
+  const MutexLock lock(part.mutex);
   if (const auto found = part.sessions.find(key); found != part.sessions.end()) change(found->second);
 }
 
@@ -39,7 +39,7 @@ void Sessions::Use(std::string_view name, std::string_view lsid, std::string_vie
                    MonotonicTime now) {
   const Session::Bytes key = SessionBytes(name);
   Part& part = PartOf(key);
-  const std::lock_guard lock(part.mutex);
+  const MutexLock lock(part.mutex);
   if (const auto found = part.sessions.find(key); found != part.sessions.end()) {
     found->second.used = now;
   } else if (part.sessions.size() < (has_number ? kMost : kMost / 2) / parts_.size()) {
@@ -81,13 +81,13 @@ std::optional<MonotonicTime> Sessions::EndTransaction(std::string_view name) {
 void Sessions::End(std::string_view name) {
   const Session::Bytes key = SessionBytes(name);
   Part& part = PartOf(key);
-  const std::lock_guard lock(part.mutex);
+  const MutexLock lock(part.mutex);
   part.sessions.erase(key);
 }
 
 void Sessions::Expire(MonotonicTime now) {
   for (Part& part : parts_) {
-    const std::lock_guard lock(part.mutex);
+    const MutexLock lock(part.mutex);
     absl::erase_if(part.sessions, [now](const auto& entry) { return now - entry.second.used > kLifetime; });
   }
 }
@@ -100,7 +100,7 @@ std::optional<Session> Sessions::Find(std::string_view name) {
 
 void Sessions::ForEach(const std::function<void(std::string_view name, const Session&)>& visit) {
   for (Part& part : parts_) {
-    std::unique_lock lock(part.mutex);
+    MutexLock lock(part.mutex);
     const std::vector<std::pair<Session::Bytes, Session>> copies(part.sessions.begin(), part.sessions.end());
     lock.unlock();
     for (const auto& [key, session] : copies) visit({key.data(), key.size()}, session);
@@ -110,7 +110,7 @@ void Sessions::ForEach(const std::function<void(std::string_view name, const Ses
 int64_t Sessions::size() {
   int64_t sum = 0;
   for (Part& part : parts_) {
-    const std::lock_guard lock(part.mutex);
+    const MutexLock lock(part.mutex);
     sum += std::ssize(part.sessions);
   }
   return sum;

@@ -4,7 +4,6 @@
 
 #include <array>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -13,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "proxy/mongo/bson.h"
 
 namespace terrane::mongo {
@@ -63,8 +63,8 @@ class Sessions {
  private:
   // Each command comes here, so the table has many locks.
   struct alignas(64) Part {
-    std::mutex mutex;
-    absl::flat_hash_map<Session::Bytes, Session> sessions;
+    Mutex mutex;
+    absl::flat_hash_map<Session::Bytes, Session> sessions ABSL_GUARDED_BY(mutex);
   };
   Part& PartOf(const Session::Bytes& key);
   template <typename Change>
