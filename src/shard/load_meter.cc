@@ -47,19 +47,19 @@ bool LoadMeter::Wants() const {
 }
 
 void LoadMeter::Add(CopyId copy, std::string_view key, bool one_key) {
-  std::lock_guard lock(new_mutex_);
+  MutexLock lock(new_mutex_);
   if (new_.size() < kMostNewSamples) new_.push_back({copy, std::string(key), one_key});
 }
 
 void LoadMeter::Tick(MonotonicTime now, uint64_t requests, const Ownership& ownership) {
   Second second;
   {
-    std::lock_guard lock(new_mutex_);
+    MutexLock lock(new_mutex_);
     second.samples.swap(new_);
   }
   const size_t count = second.samples.size();
   one_in_ = static_cast<uint32_t>(std::max<size_t>(1, (one_in_ * count + kSamplesInASecond / 2) / kSamplesInASecond));
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   second.began = std::exchange(ticked_, now);
   second.weight = static_cast<double>(requests) / static_cast<double>(std::max<size_t>(count, 1));
   if (now - second.began > kLongestGap) {
@@ -85,7 +85,7 @@ v1::MeasureResponse LoadMeter::Measure(const Ownership& ownership) const {
     size_t searches = 0;
     std::vector<std::string_view> keys;
   };
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::map<const OwnedChunk*, Seen> seen;
   for (const Second& second : seconds_) {
     for (const Sample& sample : second.samples) {

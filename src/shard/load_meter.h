@@ -5,12 +5,12 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "migration/ownership/ownership.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -47,12 +47,12 @@ class LoadMeter {
   };
 
   std::atomic<uint32_t> one_in_{8};
-  std::mutex new_mutex_;  // guards only the next field, so that requests never wait for Measure
-  std::vector<Sample> new_;
-  mutable std::mutex mutex_;
-  std::deque<Second> seconds_;
-  MonotonicTime ticked_{0};
-  std::map<CopyId, MonotonicTime> served_since_;
+  Mutex new_mutex_;  // separate, so that requests never wait for Measure
+  std::vector<Sample> new_ ABSL_GUARDED_BY(new_mutex_);
+  mutable Mutex mutex_;
+  std::deque<Second> seconds_ ABSL_GUARDED_BY(mutex_);
+  MonotonicTime ticked_ ABSL_GUARDED_BY(mutex_){0};
+  std::map<CopyId, MonotonicTime> served_since_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -54,7 +54,7 @@ void DiskWatch::NoteBlockRead(MonotonicTime took) {
 }
 
 void DiskWatch::NoteSlowRead(MonotonicTime took, MonotonicTime now) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   // A shorter read does not prolong the memory of a much longer one.
   if (now < slow_read_until_ && took < slow_read_ / 2) return;
   slow_read_ = took;
@@ -79,7 +79,7 @@ std::chrono::milliseconds DiskWatch::Wait() const {
   MonotonicTime wait = std::max(oldest(Kind::kRead), std::min(oldest(Kind::kBatch), background));
   if (oldest(Kind::kBackgroundRead) >= kBackgroundReadHangs) wait = std::max(wait, oldest(Kind::kBackgroundRead));
   if (oldest(Kind::kFileWrite) >= kFileWriteHangs) wait = std::max(wait, oldest(Kind::kFileWrite));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (now < slow_read_until_) wait = std::max(wait, slow_read_);
   return std::chrono::duration_cast<std::chrono::milliseconds>(wait);
 }

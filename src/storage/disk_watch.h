@@ -6,10 +6,10 @@
 #include <chrono>
 #include <cstdint>
 #include <memory>
-#include <mutex>
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 
 namespace rocksdb {
 class FileSystem;
@@ -69,9 +69,9 @@ class DiskWatch {
   std::atomic<int> slow_for_reads_{0};
   // Further operations are not measured. Those in the slots are older anyway.
   std::array<Slot, 256> slots_;
-  mutable std::mutex mutex_;
-  MonotonicTime slow_read_{0};
-  MonotonicTime slow_read_until_{0};
+  mutable Mutex mutex_;
+  MonotonicTime slow_read_ ABSL_GUARDED_BY(mutex_){0};
+  MonotonicTime slow_read_until_ ABSL_GUARDED_BY(mutex_){0};
 };
 
 // How often this thread has read from a table file of a file system that Watched returns.

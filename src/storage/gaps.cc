@@ -25,7 +25,7 @@ auto GapFrom(Map& gaps, std::string_view key) {
 }  // namespace
 
 void Gaps::BeginPut(std::string_view key) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++puts_begun_;
   put_bytes_ += puts_.emplace_back(key).size();
   for (; put_bytes_ > kMostPutBytes; puts_.pop_front()) put_bytes_ -= puts_.front().size();
@@ -39,7 +39,7 @@ void Gaps::BeginPut(std::string_view key) {
 }
 
 void Gaps::BeginIngest() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   ++ingests_begun_;
   gaps_.clear();
   any_ = false;
@@ -50,7 +50,7 @@ void Gaps::EndIngest() {
 }
 
 void Gaps::Learn(const Finding& finding) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (finding.moment.ingests != ingests_begun_) return;
   const uint64_t unseen = puts_begun_ - finding.moment.puts;
   if (unseen > puts_.size() || unseen > kPutsForADeletedKey * finding.visited) return;
@@ -73,7 +73,7 @@ void Gaps::Learn(const Finding& finding) {
 
 std::optional<std::string> Gaps::Jump(std::string_view border, uint64_t sequence, bool backward) const {
   if (!any_) return std::nullopt;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::string_view reached = border;
   if (backward) {
     auto gap = std::make_reverse_iterator(gaps_.lower_bound(border));

@@ -9,10 +9,11 @@
 #include <cstdint>
 #include <deque>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
+
+#include "common/base/mutex.h"
 
 namespace terrane::storage {
 
@@ -32,7 +33,8 @@ class Gaps {
 
   // Around each write, one write at a time.
   void BeginPut(std::string_view key);
-  void EndPuts() { puts_ended_.store(puts_begun_, std::memory_order_release); }
+  // Only the writer changes puts_begun_, so it reads that without the lock.
+  void EndPuts() { puts_ended_.store(ABSL_TS_UNCHECKED_READ(puts_begun_), std::memory_order_release); }
   // Around the ingest of files, which may have any keys.
   void BeginIngest();
   void EndIngest();
@@ -59,21 +61,21 @@ class Gaps {
     uint64_t since = 0;
   };
 
-  // These require mutex_.
-  void Add(std::string_view min, std::string_view max, uint64_t since);
-  void FillHoles(std::string_view min, std::string_view max, uint64_t since);
-  void Join(const Finding& finding);
-  void Shrink();
+  void Add(std::string_view min, std::string_view max, uint64_t since) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void FillHoles(std::string_view min, std::string_view max, uint64_t since) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Join(const Finding& finding) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Shrink() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  mutable std::mutex mutex_;
-  std::map<std::string, Gap, std::less<>> gaps_;  // by their least keys; they do not overlap
-  std::atomic<bool> any_{false};                  // false: there is no gap
-  std::deque<std::string> deleted_;               // of the last findings; gaps with one of them are worth keeping
-  std::deque<std::string> puts_;                  // the last ones, which a reader may not have seen
-  size_t put_bytes_ = 0;
-  uint64_t puts_begun_ = 0;
+  mutable Mutex mutex_;
+  std::map<std::string, Gap, std::less<>> gaps_ ABSL_GUARDED_BY(mutex_);  // by their least keys; they do not overlap
+  std::atomic<bool> any_{false};                                          // false: there is no gap
+  // Of the last findings. Gaps with one of them are worth keeping.
+  std::deque<std::string> deleted_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::string> puts_ ABSL_GUARDED_BY(mutex_);  // the last ones, which a reader may not have seen
+  size_t put_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t puts_begun_ ABSL_GUARDED_BY(mutex_) = 0;
   std::atomic<uint64_t> puts_ended_{0};
-  uint64_t ingests_begun_ = 0;
+  uint64_t ingests_begun_ ABSL_GUARDED_BY(mutex_) = 0;
   std::atomic<uint64_t> ingests_ended_{0};
 };
 

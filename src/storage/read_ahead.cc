@@ -2,10 +2,9 @@
 
 #include <array>
 #include <atomic>
-#include <condition_variable>
-#include <mutex>
 #include <thread>
 
+#include "common/base/mutex.h"
 #include "common/runtime/machine_cores.h"
 #include "storage/database.h"
 #include "storage/disk_watch.h"
@@ -37,7 +36,7 @@ class BatchThread {
   BatchThread& operator=(const BatchThread&) = delete;
   ~BatchThread() {
     {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       stop_ = true;
     }
     changed_.notify_one();
@@ -47,8 +46,8 @@ class BatchThread {
 
   // Valid until the next call.
   const Batch& Take() {
-    std::unique_lock lock(mutex_);
-    changed_.wait(lock, [this] { return filled_ > taken_; });
+    MutexLock lock(mutex_);
+    changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return filled_ > taken_; });
     if (filled_ - taken_ <= ring_.size() / 2) changed_.notify_one();
     return ring_[taken_++ % ring_.size()];
   }
@@ -67,22 +66,24 @@ class BatchThread {
         batch.sizes.push_back({static_cast<uint32_t>(shard_key.size()), static_cast<uint32_t>(id.size()),
                                static_cast<uint32_t>(document.size())});
       }
-      std::unique_lock lock(mutex_);
+      MutexLock lock(mutex_);
       ++filled_;
       changed_.notify_one();
       if (batch.sizes.empty()) return;
       // The reader still uses the batch that it has taken last.
-      changed_.wait(lock, [this] { return stop_ || filled_ - taken_ + 1 < ring_.size(); });
+      changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return stop_ || filled_ - taken_ + 1 < ring_.size();
+      });
       if (stop_) return;
     }
   }
 
   std::array<Batch, 6> ring_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  size_t filled_ = 0;
-  size_t taken_ = 0;
-  bool stop_ = false;
+  Mutex mutex_;
+  ConditionVariable changed_;
+  size_t filled_ ABSL_GUARDED_BY(mutex_) = 0;
+  size_t taken_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool stop_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

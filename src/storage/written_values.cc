@@ -45,7 +45,7 @@ void WrittenValues::Note(const Place& place) {
 
 void WrittenValues::CatchUp(Backlog* backlog) {
   if (backlog->is_empty) return;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (const Place& place : backlog->places) {
     if (place.family == Family::kIndexes) {
       entries_.insert_or_assign(std::string(KeyAt(batch_, place).bytes), !place.deleted);

@@ -6,7 +6,6 @@
 
 #include <atomic>
 #include <cstdint>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -15,6 +14,7 @@
 
 #include "absl/container/btree_map.h"
 #include "absl/container/flat_hash_set.h"
+#include "common/base/mutex.h"
 #include "storage/database.h"
 
 namespace terrane::storage {
@@ -83,7 +83,9 @@ class WrittenValues {
   void Note(const Place& place);
   void CatchUp(Backlog* backlog);
 
-  std::mutex mutex_;  // for CatchUp
+  // Readers use the index without a lock once Backlog::is_empty is set, and the writer runs alone.
+  // Guards no field, but lets only one reader at a time catch up.
+  Mutex mutex_;
   Backlog new_values_;
   Backlog new_entries_;
   absl::flat_hash_set<Place, Hash, Equal> values_;

@@ -1,11 +1,11 @@
 #include "migration/transfer/background_audit.h"
 
-#include <condition_variable>
 #include <optional>
 #include <thread>
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/base/strings.h"
 #include "migration/ownership/convert.h"
@@ -32,7 +32,7 @@ class BackgroundAudits::Run {
         thread_([this] { Work(); }) {}
   ~Run() {
     {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       stopping_ = true;
       changed_.notify_all();
     }
@@ -43,11 +43,11 @@ class BackgroundAudits::Run {
     return request.run() == request_.run() && FromProto(request.range()) == range_;
   }
   bool Forgotten() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return Clock::System()->Now() - asked_ > options_.forget_after;
   }
   absl::StatusOr<v1::AuditResponse> Answer() {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     asked_ = Clock::System()->Now();
     // The result is kept for a while. With many tiny moves, the stacks of their threads must not be.
     if (result_ && thread_.joinable()) thread_.join();
@@ -62,12 +62,12 @@ class BackgroundAudits::Run {
   void Work() {
     YieldToRequests();
     absl::StatusOr<v1::AuditResponse> result = Audit();
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     result_ = std::move(result);
   }
 
   absl::Status Wanted() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (stopping_) return MakeStatus(absl::StatusCode::kCancelled, "the audit was stopped");
     if (Clock::System()->Now() - asked_ > options_.forget_after) {
       return MakeStatus(absl::StatusCode::kCancelled, "no request for the audit has come for a while");
@@ -93,8 +93,8 @@ class BackgroundAudits::Run {
     constexpr std::chrono::milliseconds kLook{20};
     while (store_->AppliedPosition().value() < request_.min_position()) {
       TERRANE_RETURN_IF_ERROR(Wanted());
-      std::unique_lock lock(mutex_);
-      changed_.wait_for(lock, kLook, [this] { return stopping_; });
+      MutexLock lock(mutex_);
+      changed_.wait_for(lock, kLook, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_; });
     }
     return absl::OkStatus();
   }
@@ -109,7 +109,7 @@ class BackgroundAudits::Run {
       scan->Add(part, digest);
       const int64_t bytes = digest.documents.bytes + digest.retries.bytes;
       hashed += bytes;
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       bytes_ += bytes;
       return hashed < part_bytes_;
     };
@@ -147,12 +147,12 @@ class BackgroundAudits::Run {
   const KeyRange range_;
   int64_t part_bytes_;  // used only by the thread
 
-  mutable std::mutex mutex_;
-  std::condition_variable changed_;
-  bool stopping_ = false;
-  MonotonicTime asked_ = Clock::System()->Now();
-  int64_t bytes_ = 0;
-  std::optional<absl::StatusOr<v1::AuditResponse>> result_;
+  mutable Mutex mutex_;
+  ConditionVariable changed_;
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
+  MonotonicTime asked_ ABSL_GUARDED_BY(mutex_) = Clock::System()->Now();
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<absl::StatusOr<v1::AuditResponse>> result_ ABSL_GUARDED_BY(mutex_);
   std::thread thread_;
 };
 
@@ -163,7 +163,7 @@ BackgroundAudits::~BackgroundAudits() = default;
 absl::StatusOr<v1::AuditResponse> BackgroundAudits::Ask(const v1::AuditRequest& request) {
   const KeyRange range = FromProto(request.range());
   if (range.Empty()) return InvalidArgument("the range of an audit is empty");
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::erase_if(runs_, [](const auto& run) { return run.second->Forgotten(); });
   std::unique_ptr<Run>& run = runs_[{CopyId(request.copy_id()), range.min}];
   if (run == nullptr || !run->Is(request)) {

@@ -8,10 +8,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 
 #include "absl/status/statusor.h"
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "storage/store.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -43,8 +43,9 @@ class BackgroundAudits {
 
   storage::Store* const store_;
   const Options options_;
-  std::mutex mutex_;
-  std::map<std::pair<CopyId, std::string>, std::unique_ptr<Run>> runs_;  // by copy and range.min
+  Mutex mutex_;
+  // By copy and range.min.
+  std::map<std::pair<CopyId, std::string>, std::unique_ptr<Run>> runs_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -66,7 +66,7 @@ std::string_view Pacer::Pace(int64_t bytes, Side side, const v1::MovePace& pace,
 }
 
 std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const MonotonicTime now = Clock::System()->Now();
   const milliseconds in_cycle = Clock::System()->Wall() % kCycle;
   bytes_ += bytes;

@@ -4,11 +4,11 @@
 
 #include <atomic>
 #include <functional>
-#include <mutex>
 #include <string_view>
 
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
+#include "common/base/mutex.h"
 #include "common/base/rate_limiter.h"
 #include "migration/transfer/governor.h"
 #include "terrane/v1/shard.pb.h"
@@ -43,23 +43,22 @@ class Pacer {
  private:
   std::string_view Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
                         const std::function<bool()>& stopped);
-  // Requires mutex_.
-  void Measure(MonotonicTime now, bool pausing, double least);
+  void Measure(MonotonicTime now, bool pausing, double least) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Histogram& latencies_;
   const std::function<Health()> health_;
 
-  std::mutex mutex_;
-  Governor governor_;
-  RateLimiter limiter_{kMoveBurst};
-  Health last_health_;
+  Mutex mutex_;
+  Governor governor_ ABSL_GUARDED_BY(mutex_);
+  RateLimiter limiter_ ABSL_GUARDED_BY(mutex_){kMoveBurst};
+  Health last_health_ ABSL_GUARDED_BY(mutex_);
   // Of the present cycle, which ends with a pause:
-  MonotonicTime began_ = Clock::System()->Now();
-  int64_t bytes_ = 0;
-  bool imports_ = false;
-  bool pausing_ = false;
-  MonotonicTime last_work_{0};
-  Histogram busy_us_;
+  MonotonicTime began_ ABSL_GUARDED_BY(mutex_) = Clock::System()->Now();
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool imports_ ABSL_GUARDED_BY(mutex_) = false;
+  bool pausing_ ABSL_GUARDED_BY(mutex_) = false;
+  MonotonicTime last_work_ ABSL_GUARDED_BY(mutex_){0};
+  Histogram busy_us_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -30,7 +30,7 @@ v1::MirroredRead* ReadSamples::Add(const v1::Route& route) {
 
 void ReadSamples::Offer(const v1::ShardGetRequest& request) {
   if (!wanted_.load(std::memory_order_relaxed) || request.ByteSizeLong() > kLargestSample) return;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (v1::MirroredRead* const read = Add(request.route())) *read->mutable_get() = request;
 }
 
@@ -38,7 +38,7 @@ void ReadSamples::Offer(const v1::ShardGetRequest& request) {
 void ReadSamples::Offer(const v1::ShardScanRequest& request) {
   if (!wanted_.load(std::memory_order_relaxed) || !request.resume().empty() || request.ByteSizeLong() > kLargestSample)
     return;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   for (int i = -1; i < request.others_size(); ++i) {
     const v1::Route& route = i < 0 ? request.route() : request.others(i);
     v1::MirroredRead* const read = Add(route);
@@ -52,7 +52,7 @@ void ReadSamples::Offer(const v1::ShardScanRequest& request) {
 }
 
 std::vector<v1::MirroredRead> ReadSamples::Take(MigrationId move, CopyId copy, const KeyRange& range) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   wanted_ = true;
   return std::exchange(interests_[move], {copy, range, Clock::System()->Now() + kInterestLasts, {}}).reads;
 }

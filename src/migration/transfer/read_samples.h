@@ -4,13 +4,13 @@
 #include <atomic>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <vector>
 
 #include "common/base/clock.h"
 #include "common/base/ids.h"
 #include "common/base/key_range.h"
+#include "common/base/mutex.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -38,12 +38,12 @@ class ReadSamples {
     MonotonicTime until{0};
     std::vector<terrane::v1::MirroredRead> reads;
   };
-  // Null: no move wants a read of this route. Requires mutex_.
-  terrane::v1::MirroredRead* Add(const terrane::v1::Route& route);
+  // Null: no move wants a read of this route.
+  terrane::v1::MirroredRead* Add(const terrane::v1::Route& route) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   std::atomic<bool> wanted_{false};
-  std::mutex mutex_;
-  std::map<MigrationId, Interest> interests_;
+  Mutex mutex_;
+  std::map<MigrationId, Interest> interests_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Runs these reads for at most a tenth of a second, and calls `answered` for each that has an answer.

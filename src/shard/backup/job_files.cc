@@ -26,7 +26,7 @@ constexpr size_t kLargestShardFile = size_t{64} << 20;
 }  // namespace
 
 absl::StatusOr<std::string> SuppliedFiles::Ask(uint64_t job, const std::string& name, const JobLink& link) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto wanted = wanted_.emplace(std::pair(job, name), std::nullopt);
   lock.unlock();
   v1::JobNews news;
@@ -40,7 +40,7 @@ absl::StatusOr<std::string> SuppliedFiles::Ask(uint64_t job, const std::string& 
 }
 
 absl::Status SuppliedFiles::Supply(const v1::SupplyFileRequest& file) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto [wanted, end] = wanted_.equal_range({file.job(), file.name()}); wanted != end; ++wanted) {
     if (wanted->second) continue;
     wanted->second = file.content();
@@ -94,7 +94,7 @@ archive::BackupStore* JobFiles::Store() {
 
 void JobFiles::GiveUpStore(const absl::Status& why) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (std::exchange(is_unreachable_, true)) return;
   }
   v1::JobNews news;
@@ -115,14 +115,14 @@ absl::Status JobFiles::NoteUseOfStore(const absl::Status& outcome) {
 }
 
 bool JobFiles::is_unreachable() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return is_unreachable_;
 }
 
 absl::Status JobFiles::KeepToRate(size_t bytes) {
   if (job_.bytes_per_second() <= 0) return CheckWanted();
   const std::chrono::duration<double> cost(static_cast<double>(bytes) / static_cast<double>(job_.bytes_per_second()));
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   paid_until_ = std::max(paid_until_, Clock::System()->Now() - kLongestBurst) +
                 std::chrono::duration_cast<std::chrono::nanoseconds>(cost);
   const MonotonicTime end = paid_until_;
@@ -134,7 +134,7 @@ absl::Status JobFiles::KeepToRate(size_t bytes) {
 
 absl::Status JobFiles::Write(std::string_view stem, std::string_view content, v1::ShardFile* file) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     file->set_name(absl::StrFormat("%s%016x-%d.zst", std::string(stem), job_.id(), ++files_));
   }
   const std::string name = folder() + file->name();

@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <condition_variable>
 #include <functional>
 #include <map>
 #include <memory>
@@ -12,6 +11,7 @@
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "storage/archive/shard_files.h"
 
 namespace terrane::shard {
@@ -31,9 +31,9 @@ class SuppliedFiles {
   absl::Status Supply(const terrane::v1::SupplyFileRequest& file);
 
  private:
-  std::mutex mutex_;
-  std::condition_variable supplied_;
-  std::multimap<std::pair<uint64_t, std::string>, std::optional<std::string>> wanted_;
+  Mutex mutex_;
+  ConditionVariable supplied_;
+  std::multimap<std::pair<uint64_t, std::string>, std::optional<std::string>> wanted_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Thread-safe. All calls block, and end with kCancelled when the command has gone.
@@ -74,10 +74,10 @@ class JobFiles final : public archive::ShardFileSource {
   std::once_flag opened_;
   std::unique_ptr<archive::BackupStore> store_;
   std::atomic<bool> has_used_store_{false};
-  mutable std::mutex mutex_;  // guards the rest
-  bool is_unreachable_ = false;
-  uint32_t files_ = 0;
-  MonotonicTime paid_until_ = Clock::System()->Now();
+  mutable Mutex mutex_;
+  bool is_unreachable_ ABSL_GUARDED_BY(mutex_) = false;
+  uint32_t files_ ABSL_GUARDED_BY(mutex_) = 0;
+  MonotonicTime paid_until_ ABSL_GUARDED_BY(mutex_) = Clock::System()->Now();
 };
 
 }  // namespace terrane::shard

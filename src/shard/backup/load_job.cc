@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "absl/container/flat_hash_set.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "document/bytes.h"
 #include "migration/ownership/convert.h"
@@ -81,7 +82,7 @@ class RecentFiles {
   RecentFiles(JobFiles* files, size_t most) : files_(*files), most_(most) {}
 
   std::shared_ptr<const File> Get(const v1::ShardFile* wanted) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const auto known = std::ranges::find(recent_, wanted, &Entry::first);
     const std::shared_ptr<File> file =
         known != recent_.end() ? known->second : recent_.emplace_back(wanted, std::make_shared<File>()).second;
@@ -99,8 +100,8 @@ class RecentFiles {
 
   JobFiles& files_;
   const size_t most_;
-  std::mutex mutex_;
-  std::deque<Entry> recent_;
+  Mutex mutex_;
+  std::deque<Entry> recent_ ABSL_GUARDED_BY(mutex_);
 };
 
 class LoadJob {
@@ -124,16 +125,19 @@ class LoadJob {
       return SortChanges(request_.change_files().rbegin()[static_cast<ptrdiff_t>(number)]);
     }));
     // One chunk that has moved shall not cost the others their turn.
-    std::mutex mutex;
-    absl::Status moved;
+    struct {
+      Mutex mutex;
+      absl::Status status ABSL_GUARDED_BY(mutex);
+    } moved;
     TERRANE_RETURN_IF_ERROR(archive::RunJobs(request_.targets().size(), threads_, [&](size_t number) {
       absl::Status status = Load(static_cast<int>(number));
       if (!absl::IsAborted(status)) return status;
-      const std::lock_guard lock(mutex);
-      moved.Update(status);
+      const MutexLock lock(moved.mutex);
+      moved.status.Update(status);
       return absl::OkStatus();
     }));
-    return moved;
+    const MutexLock lock(moved.mutex);
+    return moved.status;
   }
 
  private:

@@ -129,7 +129,7 @@ class DiskHistory::Past final : public Overlay {
 };
 
 absl::Status DiskHistory::Add(std::span<const SharedVersion> versions) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   std::erase_if(indexes_, [this](const auto& index) { return index.second.used < first_kept_; });
   for (const SharedVersion& version : versions) latest_ = std::max(latest_.load(), version->time);
   Records records;
@@ -178,7 +178,7 @@ std::shared_ptr<Overlay> DiskHistory::OverlayAt(CollectionId collection, uint64_
 absl::StatusOr<Overlay::ArrayFields> DiskHistory::Index(CollectionId collection, const IndexesOfCopy& indexes,
                                                         uint64_t time) {
   for (int step = 0; step < kListingStepsOfARequest; ++step) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     Overlay::ArrayFields arrays;
     for (const CopyIndex& index : indexes.indexes) {
       if (!index.HasAll()) continue;

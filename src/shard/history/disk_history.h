@@ -11,7 +11,6 @@
 #include <cstdint>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <string>
@@ -19,6 +18,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "shard/history/old_version.h"
 #include "shard/history/overlay.h"
 #include "storage/scratch.h"
@@ -57,15 +57,16 @@ class DiskHistory : public std::enable_shared_from_this<DiskHistory> {
   using Records = std::vector<storage::ScratchRecord>;
 
   absl::StatusOr<Overlay::ArrayFields> Index(CollectionId collection, const IndexesOfCopy& indexes, uint64_t time);
-  // REQUIRES: mutex_, as does the next one. Takes one step for the indexes that are furthest behind. False: none was.
-  absl::StatusOr<bool> ListSome(CollectionId collection);
-  void AddCandidates(const IndexName& name, const OldVersion& version, Listed* index, Records* records) const;
+  // Takes one step for the indexes that are furthest behind. False: none was.
+  absl::StatusOr<bool> ListSome(CollectionId collection) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void AddCandidates(const IndexName& name, const OldVersion& version, Listed* index, Records* records) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const std::unique_ptr<storage::Scratch> scratch_;
   std::atomic<uint64_t> latest_{0};
   std::atomic<uint64_t> first_kept_{0};
-  std::mutex mutex_;  // held while records are put
-  std::map<IndexName, Listed> indexes_;
+  Mutex mutex_;  // held while records are put
+  std::map<IndexName, Listed> indexes_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

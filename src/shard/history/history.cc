@@ -46,7 +46,7 @@ absl::Status DoesNotReachBack() {
 }  // namespace
 
 void History::TurnOn(uint64_t time, std::chrono::milliseconds length) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const uint64_t until = time + HybridSpan(length + kTurnedOnAhead);
   needed_until_ = std::max(needed_until_, until);
   on_until_ = std::max({on_until_, until, time + HybridSpan(kOnAfterASnapshot)});
@@ -56,24 +56,24 @@ void History::TurnOn(uint64_t time, std::chrono::milliseconds length) {
 }
 
 std::chrono::milliseconds History::LengthAt(uint64_t time) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (time + HybridSpan(long_length_) <= long_until_) return long_length_;
   return time + HybridSpan(kTransactionLifetime) <= needed_until_ ? kTransactionLifetime : std::chrono::seconds(0);
 }
 
 std::chrono::milliseconds History::LengthOfOpen(uint64_t time) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (time <= long_until_) return long_length_;
   return time <= needed_until_ ? kTransactionLifetime : std::chrono::seconds(0);
 }
 
 bool History::IsOn(uint64_t time) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return time <= on_until_;
 }
 
 size_t History::bytes() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return BytesFrom(first_);
 }
 
@@ -82,14 +82,14 @@ size_t History::BytesFrom(Number number) const {
 }
 
 void History::Miss(uint64_t time) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   horizon_ = std::max(horizon_, time);
 }
 
 void History::Record(OldVersion version, uint64_t entry_time) {
   const size_t bytes = kBytesOfAChange + version.bytes();
   auto shared = std::make_shared<const OldVersion>(std::move(version));
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const bool is_hashed = entry_time <= on_until_;
   Number previous = 0;
   if (is_hashed) {
@@ -134,12 +134,12 @@ uint64_t History::FirstNeeded() const {
 
 void History::NoteArrival(CollectionId collection, const KeyRange& range, uint64_t time,
                           std::optional<Arrivals::Source> source) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   arrivals_.Add(collection, range, time, options_.on_wanted ? std::move(source) : std::nullopt);
 }
 
 void History::Expire(uint64_t time) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   now_ = std::max(now_, time);
   const uint64_t first_kept = Before(time, time <= long_until_ ? long_length_ : kTransactionLifetime);
   const uint64_t first_in_memory = std::min(first_kept, Before(time, kUsualSnapshotLifetime));
@@ -153,11 +153,11 @@ void History::Expire(uint64_t time) {
 
 void History::Tidy(uint64_t time) {
   Expire(time);
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const bool is_crowded = std::exchange(is_crowded_, false);
   lock.unlock();
   if (is_crowded) Spill(options_.most_bytes / 2).IgnoreError();
-  const std::lock_guard changing(disk_mutex_);
+  const MutexLock changing(disk_mutex_);
   lock.lock();
   const bool is_unneeded = disk_ != nullptr && disk_->latest() <= dropped_until_;
   const bool has_disk = disk_ != nullptr;
@@ -166,7 +166,7 @@ void History::Tidy(uint64_t time) {
 }
 
 absl::Status History::Spill(size_t kept_bytes, uint64_t asked) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (const uint64_t first_needed = FirstNeeded(); asked >= first_needed) {
     while (!changes_.empty() && changes_.front().version->time <= first_needed) {
       ForgetOldest();
@@ -178,7 +178,7 @@ absl::Status History::Spill(size_t kept_bytes, uint64_t asked) {
   const uint64_t until = recorded_bytes_ - std::min<uint64_t>(recorded_bytes_, kept_bytes);
   lock.unlock();
   while (true) {
-    const std::lock_guard changing(disk_mutex_);
+    const MutexLock changing(disk_mutex_);
     std::vector<SharedVersion> versions;
     lock.lock();
     Number next = spilled_;
@@ -196,25 +196,26 @@ absl::Status History::Spill(size_t kept_bytes, uint64_t asked) {
 }
 
 absl::Status History::AddToDisk(std::span<const SharedVersion> versions) {
-  const auto add = [&]() -> absl::Status {
+  const auto add = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(disk_mutex_) -> absl::Status {
     if (IsShortOfSpace(store_)) return absl::ResourceExhaustedError("it is nearly full");
-    if (disk_ == nullptr) {
+    if (Disk() == nullptr) {
       TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<storage::Scratch> scratch, store_.NewScratch());
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       disk_ = std::make_shared<DiskHistory>(std::move(scratch));
     }
-    return disk_->Add(versions);
+    return Disk()->Add(versions);
   };
   absl::Status status = add();
   if (status.ok()) return status;
-  if (disk_ != nullptr) LogWarn("shard", "drops the old versions on disk, so old snapshots fail", {{"status", status}});
+  if (Disk() != nullptr)
+    LogWarn("shard", "drops the old versions on disk, so old snapshots fail", {{"status", status}});
   DropDisk();
   return rpc::SnapshotUnavailable(StrCat("the shard cannot keep old versions on its disk: ", MessageOf(status)));
 }
 
 void History::DropDisk() {
   std::shared_ptr<DiskHistory> dropped;  // its files are removed without the lock
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   dropped = std::exchange(disk_, nullptr);
   if (dropped != nullptr) dropped_until_ = std::max(dropped_until_, dropped->latest());
 }
@@ -234,7 +235,7 @@ absl::Status History::CheckReaches(CollectionId collection, const KeyRange& rang
 }
 
 absl::Status History::CheckKept(uint64_t time) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return time >= dropped_until_ ? absl::OkStatus() : DoesNotReachBack();
 }
 
@@ -253,8 +254,8 @@ SharedVersion History::FirstInMemory(CollectionId collection, const DocumentPlac
 
 absl::StatusOr<SharedVersion> History::FirstAfter(CollectionId collection, const DocumentPlace& place, uint64_t time,
                                                   storage::Reach reach) {
-  std::unique_lock lock(mutex_);
-  const auto reaches = [&] {
+  MutexLock lock(mutex_);
+  const auto reaches = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return CheckReaches(collection, arrivals_.AnyAfter(collection, time) ? RangeOfKey(place.first) : KeyRange(), time);
   };
   TERRANE_RETURN_IF_ERROR(reaches());
@@ -279,7 +280,7 @@ absl::StatusOr<SharedVersion> History::FirstAfter(CollectionId collection, const
 absl::StatusOr<std::optional<std::vector<SharedVersion>>> History::AllInMemory(CollectionId collection, uint64_t time,
                                                                                size_t most) {
   std::vector<SharedVersion> all;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const Number end = End();
   const auto later =
       std::ranges::partition_point(changes_, [time](const Change& one) { return one.entry_time <= time; });
@@ -305,7 +306,7 @@ absl::StatusOr<std::shared_ptr<Overlay>> History::OverlayAt(CollectionId collect
     if (reach == storage::Reach::kMemory) return NeedsWorker();
     const absl::Status spilled = Spill(0, time);
     if (spilled.ok()) {
-      const std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
       return disk_ != nullptr ? disk_->OverlayAt(collection, time) : std::make_shared<MemoryOverlay>();
     }

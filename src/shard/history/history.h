@@ -16,7 +16,6 @@
 #include <deque>
 #include <functional>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <span>
 #include <utility>
@@ -24,6 +23,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/limits/transaction_limits.h"
 #include "shard/history/arrivals.h"
 #include "shard/history/disk_history.h"
@@ -97,15 +97,16 @@ class History {
     bool is_hashed = false;
   };
 
-  // REQUIRES: mutex_, as do the next ones.
-  Number End() const { return first_ + changes_.size(); }
-  size_t BytesFrom(Number number) const;
-  void ForgetOldest();
+  Number End() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return first_ + changes_.size(); }
+  size_t BytesFrom(Number number) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void ForgetOldest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // No open snapshot that this shard has heard of has an earlier time.
-  uint64_t FirstNeeded() const;
-  absl::StatusOr<uint64_t> HorizonOf(const Arrivals::Question& question);
-  absl::Status CheckReaches(CollectionId collection, const KeyRange& range, uint64_t time);
-  SharedVersion FirstInMemory(CollectionId collection, const DocumentPlace& place, uint64_t time) const;
+  uint64_t FirstNeeded() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::StatusOr<uint64_t> HorizonOf(const Arrivals::Question& question) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status CheckReaches(CollectionId collection, const KeyRange& range, uint64_t time)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  SharedVersion FirstInMemory(CollectionId collection, const DocumentPlace& place, uint64_t time) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   // nullopt: there are more than `most`, or some are only on disk.
   absl::StatusOr<std::optional<std::vector<SharedVersion>>> AllInMemory(CollectionId collection, uint64_t time,
@@ -113,32 +114,34 @@ class History {
   // Writes the oldest changes to the disk, until those that it lacks have no more than so many bytes.
   // It forgets those that no open snapshot needs, unless `asked` is a time that needs them.
   absl::Status Spill(size_t kept_bytes, uint64_t asked = UINT64_MAX);
-  // REQUIRES: disk_mutex_, as does the next one.
-  absl::Status AddToDisk(std::span<const SharedVersion> versions);
-  void DropDisk();
+  absl::Status AddToDisk(std::span<const SharedVersion> versions) ABSL_EXCLUSIVE_LOCKS_REQUIRED(disk_mutex_);
+  void DropDisk() ABSL_EXCLUSIVE_LOCKS_REQUIRED(disk_mutex_);
+  // disk_ changes only under both mutexes, so either is enough to read it.
+  DiskHistory* Disk() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(disk_mutex_) { return ABSL_TS_UNCHECKED_READ(disk_).get(); }
 
   storage::Store& store_;
   const Options options_;
-  std::mutex disk_mutex_;  // held while the disk changes; comes before mutex_
-  mutable std::mutex mutex_;
-  uint64_t now_ = 0;  // the latest time of Expire
-  uint64_t on_until_ = 0;
-  uint64_t needed_until_ = 0;  // a snapshot may be open until then; later, memory is enough
-  uint64_t long_until_ = 0;    // the same for those that last longer than a transaction
-  std::chrono::milliseconds long_length_{0};
-  uint64_t horizon_ = 0;          // this shard's own changes after this time are kept
-  uint64_t dropped_until_ = 0;    // the disk may have lost changes up to this time, also inherited ones
-  uint64_t only_disk_until_ = 0;  // memory lacks changes up to this time that the disk has
-  uint64_t unhashed_until_ = 0;   // newest_ lacks changes up to this time
-  Number unhashed_end_ = 0;       // those come before this one
-  std::deque<Change> changes_;    // in the order of their entries
-  Number first_ = 1;              // of changes_.front()
-  Number spilled_ = 1;            // the disk has the changes before this one; at least first_
-  uint64_t recorded_bytes_ = 0;
-  absl::flat_hash_map<uint64_t, Number> newest_;  // by the hash of a document's key
-  bool is_crowded_ = false;                       // on_crowded has been called since the last Tidy
-  Arrivals arrivals_;
-  std::shared_ptr<DiskHistory> disk_;  // null: it is not needed
+  Mutex disk_mutex_;  // held while the disk changes; comes before mutex_
+  mutable Mutex mutex_;
+  uint64_t now_ ABSL_GUARDED_BY(mutex_) = 0;  // the latest time of Expire
+  uint64_t on_until_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t needed_until_ ABSL_GUARDED_BY(mutex_) = 0;  // a snapshot may be open until then; later, memory is enough
+  uint64_t long_until_ ABSL_GUARDED_BY(mutex_) = 0;    // the same for those that last longer than a transaction
+  std::chrono::milliseconds long_length_ ABSL_GUARDED_BY(mutex_){0};
+  uint64_t horizon_ ABSL_GUARDED_BY(mutex_) = 0;  // this shard's own changes after this time are kept
+  // The disk may have lost changes up to this time, also inherited ones.
+  uint64_t dropped_until_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t only_disk_until_ ABSL_GUARDED_BY(mutex_) = 0;  // memory lacks changes up to this time that the disk has
+  uint64_t unhashed_until_ ABSL_GUARDED_BY(mutex_) = 0;   // newest_ lacks changes up to this time
+  Number unhashed_end_ ABSL_GUARDED_BY(mutex_) = 0;       // those come before this one
+  std::deque<Change> changes_ ABSL_GUARDED_BY(mutex_);    // in the order of their entries
+  Number first_ ABSL_GUARDED_BY(mutex_) = 1;              // of changes_.front()
+  Number spilled_ ABSL_GUARDED_BY(mutex_) = 1;            // the disk has the changes before this one; at least first_
+  uint64_t recorded_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  absl::flat_hash_map<uint64_t, Number> newest_ ABSL_GUARDED_BY(mutex_);  // by the hash of a document's key
+  bool is_crowded_ ABSL_GUARDED_BY(mutex_) = false;  // on_crowded has been called since the last Tidy
+  Arrivals arrivals_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<DiskHistory> disk_ ABSL_GUARDED_BY(mutex_);  // null: it is not needed
 };
 
 }  // namespace terrane::shard

@@ -9,14 +9,14 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 
 std::vector<Arrivals::Want> History::Wanted() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return arrivals_.Wanted(std::clamp<size_t>(options_.most_bytes, 8, kUsualBytes) / 8);
 }
 
 absl::StatusOr<v1::ChunkHistory> History::Export(const v1::ReadHistoryRequest& request) {
   const KeyRange range = FromProto(request.range());
   const Arrivals::Question question{CollectionId(request.collection_id()), range, request.time(), request.arrival()};
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const bool is_unheard_of = request.time() < FirstNeeded();
   const uint64_t now = now_;
   const auto length = std::max<std::chrono::milliseconds>(long_length_, kUsualSnapshotLifetime);
@@ -46,10 +46,10 @@ void History::Inherit(const Arrivals::Want& want, absl::StatusOr<v1::ChunkHistor
   }
   // An older shard sends the newest first, and may have several at one time. So the earliest of those is stored last.
   if (!versions.empty()) {
-    const std::lock_guard changing(disk_mutex_);
+    const MutexLock changing(disk_mutex_);
     if (const absl::Status added = AddToDisk(versions); !added.ok()) page = added;
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   only_disk_until_ = std::max(only_disk_until_, page.ok() ? latest : 0);
   arrivals_.NoteAnswer(want, page);
   if (page.ok() && !arrivals_.Wanted(0).empty()) options_.on_wanted();

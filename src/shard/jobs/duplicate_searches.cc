@@ -75,7 +75,7 @@ void DuplicateSearches::ForgetUnwanted() {
 bool DuplicateSearches::Ask(const v1::SetIndexesStep& step, v1::IndexesStatus* status) {
   const CopyId copy(step.entry().copy_id());
   const std::shared_ptr<const Ownership> ownership = core_.applier->View();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   Search& search = searches_[{copy, step.search().index(), step.entry().schema_revision(), step.search().id()}];
   search.asked = core_.clock->Now();
   if (search.result) {
@@ -93,7 +93,7 @@ bool DuplicateSearches::Ask(const v1::SetIndexesStep& step, v1::IndexesStatus* s
 }
 
 bool DuplicateSearches::RunOne(const Worked& worked) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   ForgetUnwanted();
   const auto due = std::ranges::find_if(searches_, [](const auto& one) { return one.second.is_due; });
   if (due == searches_.end()) return false;
@@ -127,7 +127,7 @@ absl::StatusOr<v1::IndexesStatus> DuplicateSearches::Run(const Name& name, const
           [&](size_t bytes) {
             const IdleWork takes_locks(false);
             if (!worked(name.copy, bytes)) return false;
-            const std::lock_guard lock(mutex_);
+            const MutexLock lock(mutex_);
             ForgetUnwanted();
             return searches_.contains(name);
           },

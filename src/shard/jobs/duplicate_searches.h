@@ -6,13 +6,13 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <tuple>
 
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "shard/core.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -50,13 +50,13 @@ class DuplicateSearches {
     std::optional<terrane::v1::IndexesStatus> result;  // has only the fields of a search
   };
 
-  // Forgets the searches that are no longer polled. REQUIRES: the mutex is held.
-  void ForgetUnwanted();
+  // Forgets the searches that are no longer polled.
+  void ForgetUnwanted() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::StatusOr<terrane::v1::IndexesStatus> Run(const Name& name, const Worked& worked);
 
   const Core& core_;
-  std::mutex mutex_;
-  std::map<Name, Search> searches_;
+  Mutex mutex_;
+  std::map<Name, Search> searches_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -86,7 +86,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   status.set_documents_added(status.documents());
   if (step.has_search() && !searches_.Ask(step, &status)) loop_->Poke();
   if (status.settled()) return status;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   Report& report = reports_[copy];
   if (step.has_pace()) report.pace = step.pace();
   // A standby may share its copy with chunks that this shard owns.
@@ -110,7 +110,7 @@ bool IndexBuilder::WaitsForWriters(const v1::SetIndexes& schema) {
   const MonotonicTime now = core_.clock->Now();
   const std::pair key(CopyId(schema.copy_id()), schema.schema_revision());
   const std::vector<LockHolder> writers = core_.transactions->write_locks().WritersIn(key.first);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto& [since, awaited] = awaited_writers_.try_emplace(key, now, writers).first->second;
   std::erase_if(awaited, [&writers](LockHolder holder) { return !std::ranges::binary_search(writers, holder); });
   if (!awaited.empty() && now - since < kLongestWaitForWriters) return true;
@@ -121,7 +121,7 @@ bool IndexBuilder::WaitsForWriters(const v1::SetIndexes& schema) {
 v1::MovePace IndexBuilder::PaceFor(CopyId copy) {
   v1::MovePace usual;
   usual.set_least_mb_per_s(kLeastBuildMbPerSecond);
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return reports_[copy].pace.value_or(usual);
 }
 
@@ -147,7 +147,7 @@ void IndexBuilder::Run() {
     std::erase_if(builds_, is_over);
     std::erase_if(sorting_, [&](CopyId copy) { return !due.contains(copy); });
     {
-      std::lock_guard lock(mutex_);
+      MutexLock lock(mutex_);
       std::erase_if(reports_, is_over);
     }
     worked = searches_.RunOne([this](CopyId copy, size_t bytes) {
@@ -202,7 +202,7 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
     sorting_.erase(copy);
     RunAside(&build, [this, copy, &build] { return FinishSmallSort(copy, &build.steps); });
   }
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   Report& report = reports_[copy];
   if (progress < report.progress) build.sorted_for = {};
   const double took_ms = std::chrono::duration<double, std::milli>(build.sorted_for).count();
@@ -281,8 +281,8 @@ absl::Status IndexBuilder::Log(v1::ShardEntry entry, CopyId copy) {
     LogInfo("shard", "index build", {{"step", name}, {"copy", copy}});
   // Writes wait while such a step is applied, so they get as much time before the next one.
   const bool is_one_of_many = entry.index_range().has_to() || (files.empty() && entry.index_build_step().has_last());
-  std::unique_lock alone(long_entry_, std::defer_lock);
-  if (is_one_of_many) alone.lock();
+  std::optional<MutexLock> alone;
+  if (is_one_of_many) alone.emplace(long_entry_);
   const MonotonicTime began = Clock::System()->Now();
   TERRANE_RETURN_IF_ERROR(core_.proposer->ProposeAndWait(std::move(entry), kIndexEntryTimeout).status());
   if (is_one_of_many) SleepUntil(2 * Clock::System()->Now() - began, [this] { return stopping_.load(); });

@@ -7,12 +7,12 @@
 #include <future>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <span>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/jobs/duplicate_searches.h"
@@ -83,13 +83,15 @@ class IndexBuilder {
   const Hold hold_;
   std::atomic<bool> stopping_{false};
   std::atomic<size_t> busy_builds_{0};
-  std::mutex long_entry_;           // held for an entry that makes writes wait, and the pause after it
+  // Guards no field. A build holds it for an entry that makes writes wait, and for the pause after it.
+  Mutex long_entry_;
   std::map<CopyId, Build> builds_;  // used only by the thread, like the next one
   std::set<CopyId> sorting_;        // may have the memory of a sort
-  std::mutex mutex_;
-  std::map<CopyId, Report> reports_;
+  Mutex mutex_;
+  std::map<CopyId, Report> reports_ ABSL_GUARDED_BY(mutex_);
   // By copy and revision: since when it waits, and for which transactions.
-  std::map<std::pair<CopyId, uint64_t>, std::pair<MonotonicTime, std::vector<LockHolder>>> awaited_writers_;
+  std::map<std::pair<CopyId, uint64_t>, std::pair<MonotonicTime, std::vector<LockHolder>>> awaited_writers_
+      ABSL_GUARDED_BY(mutex_);
   DuplicateSearches searches_{&core_};
   std::unique_ptr<Periodic> loop_;
 };

@@ -87,12 +87,12 @@ void ReplicaComparison::Keep(std::vector<Divergence> divergences) {
   divergences_ = std::move(divergences);
   const std::string finding = DivergenceText(divergences_, *core_.applier->View());
   if (!finding.empty() && finding != Finding()) LogError("shard", "the replicas differ", {{"what", finding}});
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   finding_ = finding;
 }
 
 std::string ReplicaComparison::Finding() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return finding_;
 }
 

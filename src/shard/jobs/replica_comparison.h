@@ -3,12 +3,12 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "migration/transfer/peer_replicas.h"
 #include "shard/core.h"
 #include "shard/jobs/check_pace.h"
@@ -41,8 +41,8 @@ class ReplicaComparison {
   PeerReplicas& peers_;
   std::optional<MonotonicTime> next_;  // nullopt: this replica does not lead
   std::vector<Divergence> divergences_;
-  mutable std::mutex mutex_;
-  std::string finding_;
+  mutable Mutex mutex_;
+  std::string finding_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

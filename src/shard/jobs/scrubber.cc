@@ -41,12 +41,12 @@ void Scrubber::Stop() {
 }
 
 v1::FileCheck Scrubber::Progress() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return published_;
 }
 
 void Scrubber::CheckFirst(CopyId copy, const std::string& key) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (suspected_.emplace(copy, key).second) suspects_.emplace(copy, key);
 }
 
@@ -59,7 +59,7 @@ void Scrubber::Run() {
     awaits_repair_ = false;
     WaitUntil(MonotonicTime::max());
     if (loop_.stopping()) return;
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     suspected_.clear();
   }
 }
@@ -121,7 +121,7 @@ void Scrubber::BeginRound() {
   progress_.clear_key();
   progress_.mutable_check()->set_bytes(bytes);
   progress_.mutable_check()->set_checked_bytes(0);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   suspected_.clear();
 }
 
@@ -168,7 +168,7 @@ bool Scrubber::CheckChunks() {
 
 bool Scrubber::CheckSuspects() {
   while (Continues()) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (suspects_.empty()) return true;
     const Place place = suspects_.extract(suspects_.begin()).value();
     lock.unlock();
@@ -286,7 +286,7 @@ bool Scrubber::Pace(int64_t bytes, bool may_wait) {
 }
 
 void Scrubber::Publish() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   published_ = progress_.check();
 }
 

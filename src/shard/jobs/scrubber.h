@@ -6,13 +6,13 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/base/rate_limiter.h"
 #include "common/runtime/loop_thread.h"
 #include "migration/transfer/peer_replicas.h"
@@ -75,10 +75,10 @@ class Scrubber {
   MonotonicTime saved_at_{0};
   bool awaits_repair_ = false;
 
-  mutable std::mutex mutex_;
-  terrane::v1::FileCheck published_;
-  std::set<Place> suspects_;
-  std::set<Place> suspected_;  // in this round
+  mutable Mutex mutex_;
+  terrane::v1::FileCheck published_ ABSL_GUARDED_BY(mutex_);
+  std::set<Place> suspects_ ABSL_GUARDED_BY(mutex_);
+  std::set<Place> suspected_ ABSL_GUARDED_BY(mutex_);  // in this round
   LoopThread loop_;
 };
 

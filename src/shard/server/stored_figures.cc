@@ -11,7 +11,7 @@ StoredFigures::StoredFigures(std::function<terrane::v1::ShardStatistics()> read)
 
 StoredFigures::~StoredFigures() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stopping_ = true;
   }
   changed_.notify_all();
@@ -20,21 +20,21 @@ StoredFigures::~StoredFigures() {
 
 terrane::v1::ShardStatistics StoredFigures::Get() {
   constexpr std::chrono::seconds kPatience(1);
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const uint64_t question = ++asked_;
   // Only the first callers wait for a read that hangs.
   if (!asked_at_) asked_at_ = std::chrono::steady_clock::now();
   const auto until = *asked_at_ + kPatience;
   changed_.notify_all();
-  changed_.wait_until(lock, until, [&] { return answered_ >= question; });
+  changed_.wait_until(lock, until, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return answered_ >= question; });
   return figures_;
 }
 
 void StoredFigures::Run() {
   pthread_setname_np(pthread_self(), "statistics");
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    changed_.wait(lock, [this] { return stopping_ || asked_ > answered_; });
+    changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stopping_ || asked_ > answered_; });
     if (stopping_) return;
     const uint64_t question = asked_;
     const auto began = std::chrono::steady_clock::now();

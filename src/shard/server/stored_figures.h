@@ -3,13 +3,12 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <optional>
 #include <thread>
 
+#include "common/base/mutex.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::shard {
@@ -27,13 +26,14 @@ class StoredFigures {
   void Run();
 
   const std::function<terrane::v1::ShardStatistics()> read_;
-  std::mutex mutex_;
-  std::condition_variable changed_;
-  terrane::v1::ShardStatistics figures_;
-  uint64_t asked_ = 0;
-  uint64_t answered_ = 0;
-  std::optional<std::chrono::steady_clock::time_point> asked_at_;  // for the read that is awaited or under way
-  bool stopping_ = false;
+  Mutex mutex_;
+  ConditionVariable changed_;
+  terrane::v1::ShardStatistics figures_ ABSL_GUARDED_BY(mutex_);
+  uint64_t asked_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t answered_ ABSL_GUARDED_BY(mutex_) = 0;
+  // For the read that is awaited or under way.
+  std::optional<std::chrono::steady_clock::time_point> asked_at_ ABSL_GUARDED_BY(mutex_);
+  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

@@ -1,6 +1,5 @@
 #include "shard/state/change_effects.h"
 
-#include <mutex>
 #include <string_view>
 #include <tuple>
 #include <utility>
@@ -8,6 +7,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "common/base/byte_patch.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
 #include "document/shard_key.h"
@@ -148,14 +148,17 @@ absl::Status ComputeEffects(const EffectSource& source, std::span<ChangeEffect> 
       repeated.insert(effect.name);
     }
   }
-  std::mutex mutex;
-  absl::Status problem;
+  struct {
+    Mutex mutex;
+    absl::Status status ABSL_GUARDED_BY(mutex);
+  } shared;
   source.ForEach(first.size(), [&](size_t i) {
     if (const absl::Status status = Compute(source, nullptr, first[i]); !status.ok()) {
-      const std::lock_guard lock(mutex);
-      problem.Update(status);
+      const MutexLock lock(shared.mutex);
+      shared.status.Update(status);
     }
   });
+  const absl::Status& problem = ABSL_TS_UNCHECKED_READ(shared.status);  // all calls have returned
   if (!problem.ok() || repeated.empty()) return problem;
 
   EarlierChanges earlier;

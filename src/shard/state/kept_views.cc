@@ -16,25 +16,25 @@ constexpr std::chrono::minutes kUnusedViewLasts(1);
 }  // namespace
 
 void KeptViews::Keep(CopyId copy, std::shared_ptr<const storage::ReadView> view) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const Position position = view->AppliedPosition();
   views_[position] = {copy, std::move(view), Clock::System()->Now()};
   if (views_.size() > kMostViews) views_.erase(views_.begin());
 }
 
 void KeptViews::Expire() {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   std::erase_if(views_, [](const auto& kept) { return Clock::System()->Now() - kept.second.used > kUnusedViewLasts; });
 }
 
 std::shared_ptr<const storage::ReadView> KeptViews::Take(Position position) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto kept = views_.extract(position);
   return kept.empty() ? nullptr : kept.mapped().view;
 }
 
 KeptViews::Kept KeptViews::Use(Position position) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   const auto found = views_.find(position);
   if (found == views_.end()) return {};
   found->second.used = Clock::System()->Now();
@@ -46,7 +46,7 @@ absl::StatusOr<v1::HashViewResponse> KeptViews::Hash(const v1::HashViewRequest& 
   const Position position(request.position());
   v1::HashViewResponse response;
   if (request.ranges().empty()) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     views_.erase(position);
     return response;
   }

@@ -5,11 +5,11 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "storage/read_view.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -36,8 +36,8 @@ class KeptViews {
   // Has no view if there is none at this position.
   Kept Use(Position position);
 
-  std::mutex mutex_;
-  std::map<Position, Kept> views_;
+  Mutex mutex_;
+  std::map<Position, Kept> views_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

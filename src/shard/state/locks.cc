@@ -8,7 +8,7 @@ void Locks::Publish(PreparedList list) {
   auto shared = std::make_shared<const PreparedList>(std::move(list));
   std::vector<std::function<void(bool)>> due;
   {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     list_.swap(shared);
     any_.store(!list_->empty(), std::memory_order_release);
     for (auto next = waiters_.begin(); next != waiters_.end();) {
@@ -27,12 +27,12 @@ void Locks::Publish(PreparedList list) {
 }
 
 std::shared_ptr<const PreparedList> Locks::All() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return list_;
 }
 
 bool Locks::Await(Condition blocks, Timer* timer, std::chrono::nanoseconds limit, std::function<void(bool)> then) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   SharedPrepared blocker = FindPrepared(*list_, blocks);
   if (blocker == nullptr) return false;
   const uint64_t number = ++last_waiter_;
@@ -43,7 +43,7 @@ bool Locks::Await(Condition blocks, Timer* timer, std::chrono::nanoseconds limit
 }
 
 void Locks::GiveUp(uint64_t number) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const auto waiter = waiters_.extract(number);
   lock.unlock();
   if (waiter) waiter.mapped().then(false);

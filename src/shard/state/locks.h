@@ -9,8 +9,8 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 
+#include "common/base/mutex.h"
 #include "common/runtime/timer.h"
 #include "shard/state/prepared.h"
 
@@ -48,10 +48,10 @@ class Locks {
   void GiveUp(uint64_t number);
 
   std::atomic<bool> any_{false};
-  mutable std::mutex mutex_;
-  std::shared_ptr<const PreparedList> list_ = std::make_shared<const PreparedList>();
-  std::map<uint64_t, Waiter> waiters_;  // in the order of their arrival
-  uint64_t last_waiter_ = 0;
+  mutable Mutex mutex_;
+  std::shared_ptr<const PreparedList> list_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const PreparedList>();
+  std::map<uint64_t, Waiter> waiters_ ABSL_GUARDED_BY(mutex_);  // in the order of their arrival
+  uint64_t last_waiter_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace terrane::shard

@@ -32,7 +32,7 @@ absl::Status PendingSegments::Load(const storage::ReadView& view) {
 }
 
 void PendingSegments::Begin(const v1::IngestSegment& entry, const TakeFiles& provide) {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   for (const v1::SegmentFile& file : entry.files()) needed_.insert(file.name());
   segments_.push_back({entry, std::nullopt, provide});
   lock.unlock();
@@ -43,7 +43,7 @@ void PendingSegments::Begin(const v1::IngestSegment& entry, const TakeFiles& pro
 std::vector<PendingSegments::Segment*> PendingSegments::TakeNext() {
   std::vector<Segment*> taken;
   std::set<CopyId> copies;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   for (Segment& segment : segments_) {
     if (segment.is_taken) continue;
     if (!copies.emplace(segment.entry.copy_id()).second || (segment.entry.has_move() && !taken.empty())) break;
@@ -61,7 +61,7 @@ void PendingSegments::IngestNext() {
   const bool has_all = taken.size() > 1 && store_.IngestAside(files).ok();
   for (Segment* segment : taken) {
     absl::Status status = has_all ? absl::OkStatus() : IngestAlone(*segment);
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     segment->result = std::move(status);
     finished_.notify_all();
   }
@@ -79,7 +79,7 @@ absl::Status PendingSegments::IngestAlone(const Segment& segment) {
 void PendingSegments::Add(const v1::IngestSegment& segment, const TakeFiles& provide, storage::ApplyBatch* batch) {
   {
     // The store has these for good, so the record stays short however large the chunk is.
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     segments_.remove_if([](const Segment& old) { return old.result && old.result->ok(); });
   }
   Begin(segment, provide);
@@ -96,13 +96,13 @@ absl::Status PendingSegments::Settle(std::optional<CopyId> copy, bool only_docum
   const auto concerned = [&](const Segment& segment) {
     return IsOf(segment.entry, copy) && (!only_documents || segment.entry.has_move());
   };
-  if (std::ranges::none_of(segments_, concerned)) return absl::OkStatus();
-  std::unique_lock lock(mutex_);
-  finished_.wait(lock, [&] {
+  if (std::ranges::none_of(SegmentsForApplyThread(), concerned)) return absl::OkStatus();
+  MutexLock lock(mutex_);
+  finished_.wait(lock, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return std::ranges::none_of(segments_, [&](const Segment& one) { return concerned(one) && !one.result; });
   });
   lock.unlock();
-  for (const Segment& segment : segments_) {
+  for (const Segment& segment : SegmentsForApplyThread()) {
     if (concerned(segment) && !segment.result->ok())
       TERRANE_RETURN_IF_ERROR(again(CopyId(segment.entry.copy_id()), FilesOf(segment.entry)));
   }
@@ -115,15 +115,15 @@ absl::Status PendingSegments::Settle(std::optional<CopyId> copy, bool only_docum
 
 void PendingSegments::Save(storage::ApplyBatch* batch) {
   changed_ = true;
-  if (segments_.empty()) return batch->DeleteState(kPendingRecord);
+  if (SegmentsForApplyThread().empty()) return batch->DeleteState(kPendingRecord);
   v1::PendingSegments record;
-  for (const Segment& segment : segments_) *record.add_segments() = segment.entry;
+  for (const Segment& segment : SegmentsForApplyThread()) *record.add_segments() = segment.entry;
   batch->PutState(kPendingRecord, record.SerializeAsString());
 }
 
 void PendingSegments::Committed() {
   if (!std::exchange(changed_, false)) return;
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   needed_.clear();
   for (const Segment& segment : segments_) {
     for (const v1::SegmentFile& file : segment.entry.files()) needed_.insert(file.name());
@@ -131,15 +131,15 @@ void PendingSegments::Committed() {
 }
 
 void PendingSegments::Forget() {
-  std::unique_lock lock(mutex_);
-  finished_.wait(lock, [&] { return Finished(std::nullopt); });
+  MutexLock lock(mutex_);
+  finished_.wait(lock, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return Finished(std::nullopt); });
   segments_.clear();
   needed_.clear();
 }
 
 absl::Status PendingSegments::Await(std::optional<CopyId> copy) const {
-  std::unique_lock lock(mutex_);
-  finished_.wait(lock, [&] { return Finished(copy); });
+  MutexLock lock(mutex_);
+  finished_.wait(lock, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return Finished(copy); });
   for (const Segment& segment : segments_) {
     if (IsOf(segment.entry, copy)) TERRANE_RETURN_IF_ERROR(*segment.result);
   }
@@ -147,7 +147,7 @@ absl::Status PendingSegments::Await(std::optional<CopyId> copy) const {
 }
 
 bool PendingSegments::Needs(std::string_view file) const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return needed_.contains(file);
 }
 

@@ -6,16 +6,15 @@
 // also be durable before their entries are. The same holds for the files of an index and its key range (indexes.h).
 #pragma once
 
-#include <condition_variable>
 #include <functional>
 #include <list>
 #include <memory>
-#include <mutex>
 #include <optional>
 #include <set>
 
 #include "absl/status/status.h"
 #include "common/base/ids.h"
+#include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
@@ -59,15 +58,17 @@ class PendingSegments {
   void IngestNext();
   absl::Status IngestAlone(const Segment& segment);
   void Begin(const terrane::v1::IngestSegment& entry, const TakeFiles& provide);
-  bool Finished(std::optional<CopyId> copy) const;
+  bool Finished(std::optional<CopyId> copy) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Save(storage::ApplyBatch* batch);
+  // Only the apply thread adds and removes segments, so it reads their entries, and finished results, without the lock.
+  const std::list<Segment>& SegmentsForApplyThread() const { return ABSL_TS_UNCHECKED_READ(segments_); }
 
   storage::Store& store_;
-  mutable std::mutex mutex_;
-  mutable std::condition_variable finished_;
-  std::list<Segment> segments_;  // only the apply thread adds and removes
+  mutable Mutex mutex_;
+  mutable ConditionVariable finished_;
+  std::list<Segment> segments_ ABSL_GUARDED_BY(mutex_);
   // The files that the store's record names, or the one in the open batch. Only the apply thread changes it.
-  std::set<std::string, std::less<>> needed_;
+  std::set<std::string, std::less<>> needed_ ABSL_GUARDED_BY(mutex_);
   bool changed_ = false;              // the open batch has a new record
   std::unique_ptr<Executor> thread_;  // null until the first segment
 };

@@ -9,7 +9,7 @@ namespace terrane::shard {
 
 void RecentChanges::Publish(uint64_t time) {
   if (noted_.empty()) return applied_time_.store(time);
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   applied_time_ = time;  // under the lock, so that a reader of this time also finds its changes
   if (latest_.size() >= kMostCollections) {
     latest_.clear();
@@ -30,7 +30,7 @@ void RecentChanges::Publish(uint64_t time) {
 void RecentChanges::Forget(uint64_t time) {
   noted_.clear();
   applied_time_ = 0;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   latest_.clear();
   unknown_until_ = time;
   const Polls::Ended ended = polls_.Take([](const auto&) { return true; });
@@ -39,7 +39,7 @@ void RecentChanges::Forget(uint64_t time) {
 }
 
 RecentChanges::Times RecentChanges::ChangedAfter(const Times& after) const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return ChangedAfterLocked(after);
 }
 
@@ -57,13 +57,13 @@ void RecentChanges::Await(uint64_t caller, Times after, std::function<bool()> ca
                           std::function<void(absl::StatusOr<Times>)> then) {
   auto question = std::make_shared<const Times>(std::move(after));
   auto answer = [this, question, then = std::move(then)] {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     absl::StatusOr<Times> changed = ChangedAfterLocked(*question);
     if (polls_.stopped()) changed = Unavailable("this replica is stopping");
     lock.unlock();
     then(std::move(changed));
   };
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   Polls::Poll poll{question, std::move(cancelled), std::move(answer)};
   const Polls::Ended ended =
       ChangedAfterLocked(*question).empty() ? polls_.Add(caller, std::move(poll)) : Polls::Ended{std::move(poll)};
@@ -72,7 +72,7 @@ void RecentChanges::Await(uint64_t caller, Times after, std::function<bool()> ca
 }
 
 void RecentChanges::Stop() {
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   const Polls::Ended ended = polls_.Stop();
   lock.unlock();
   Polls::Answer(ended);

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
-#include <mutex>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/runtime/long_polls.h"
 
 namespace terrane::shard {
@@ -38,14 +38,14 @@ class RecentChanges {
 
  private:
   using Polls = LongPolls<std::shared_ptr<const Times>>;
-  Times ChangedAfterLocked(const Times& after) const;
+  Times ChangedAfterLocked(const Times& after) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Times noted_;
   std::atomic<uint64_t> applied_time_{0};
-  mutable std::mutex mutex_;
-  Times latest_;
-  uint64_t unknown_until_ = 0;  // counts for the collections that latest_ lacks
-  Polls polls_;
+  mutable Mutex mutex_;
+  Times latest_ ABSL_GUARDED_BY(mutex_);
+  uint64_t unknown_until_ ABSL_GUARDED_BY(mutex_) = 0;  // counts for the collections that latest_ lacks
+  Polls polls_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

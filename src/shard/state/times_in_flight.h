@@ -5,9 +5,10 @@
 #include <cstdint>
 #include <functional>
 #include <map>
-#include <mutex>
 #include <set>
 #include <vector>
+
+#include "common/base/mutex.h"
 
 namespace terrane::shard {
 
@@ -15,14 +16,14 @@ namespace terrane::shard {
 class TimesInFlight {
  public:
   void Begin(uint64_t time) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     open_.insert(open_.end(), time);
   }
 
   // The entry is applied or refused, or this replica no longer leads. Returns whether readers still wait.
   bool End(uint64_t time) {
     std::vector<std::function<void()>> due;
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     open_.erase(time);
     while (!waiting_.empty() && !AnyUpTo(waiting_.begin()->first))
       due.push_back(std::move(waiting_.extract(waiting_.begin()).mapped()));
@@ -34,18 +35,20 @@ class TimesInFlight {
 
   // False: no entry up to `time` is in flight. Otherwise the last one's End calls `then`.
   bool Await(uint64_t time, std::function<void()> then) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (!AnyUpTo(time)) return false;
     waiting_.emplace(time, std::move(then));
     return true;
   }
 
  private:
-  bool AnyUpTo(uint64_t time) const { return !open_.empty() && *open_.begin() <= time; }
+  bool AnyUpTo(uint64_t time) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return !open_.empty() && *open_.begin() <= time;
+  }
 
-  std::mutex mutex_;
-  std::set<uint64_t> open_;
-  std::multimap<uint64_t, std::function<void()>> waiting_;
+  Mutex mutex_;
+  std::set<uint64_t> open_ ABSL_GUARDED_BY(mutex_);
+  std::multimap<uint64_t, std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

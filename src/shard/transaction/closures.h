@@ -5,11 +5,11 @@
 #include <algorithm>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <set>
 #include <vector>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "shard/state/prepared.h"
 
 namespace terrane::shard {
@@ -21,7 +21,7 @@ class Closures {
 
   // Replaces what the last call has said about these chunks. A time that has passed opens them.
   void AwaitFence(const std::vector<CopyRange>& chunks, MonotonicTime now, MonotonicTime until) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     std::erase_if(fences_, [&](const auto& fence) {
       return fence.second <= now || std::ranges::find(chunks, fence.first) != chunks.end();
     });
@@ -30,7 +30,7 @@ class Closures {
   }
 
   bool AwaitsFence(const terrane::v1::PrepareEntry& entry, MonotonicTime now) const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     for (const auto& [chunk, until] : fences_) {
       for (const terrane::v1::WriteEntry& part : entry.parts()) {
         if (until <= now || CopyId(part.copy_id()) != chunk.first) continue;
@@ -47,7 +47,7 @@ class Closures {
   // A commit over several shards keeps this until its entry is applied. Null: the collection is being dropped.
   using Passage = std::shared_ptr<const bool>;
   Passage Enter(CollectionId collection) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (dropped_.contains(collection)) return nullptr;
     Passage passage = passages_[collection].lock();
     if (passage == nullptr) passages_[collection] = passage = std::make_shared<const bool>();
@@ -56,7 +56,7 @@ class Closures {
 
   // Returns false while commits that have entered before are under way.
   bool CloseForDrop(CollectionId collection) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     dropped_.insert(collection);
     if (!passages_[collection].expired()) return false;
     passages_.erase(collection);
@@ -64,10 +64,10 @@ class Closures {
   }
 
  private:
-  mutable std::mutex mutex_;
-  std::vector<std::pair<CopyRange, MonotonicTime>> fences_;
-  std::set<CollectionId> dropped_;
-  std::map<CollectionId, std::weak_ptr<const bool>> passages_;
+  mutable Mutex mutex_;
+  std::vector<std::pair<CopyRange, MonotonicTime>> fences_ ABSL_GUARDED_BY(mutex_);
+  std::set<CollectionId> dropped_ ABSL_GUARDED_BY(mutex_);
+  std::map<CollectionId, std::weak_ptr<const bool>> passages_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

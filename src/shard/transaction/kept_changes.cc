@@ -17,7 +17,7 @@ std::shared_ptr<MemoryOverlay> KeptChanges::Take(const v1::ShardEvaluateRequest&
   const v1::KeptChanges& asked = request.kept();
   List found;
   if (request.has_kept()) {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (const auto kept = by_name_.find(asked.name()); kept != by_name_.end()) Remove(kept->second, &found);
   }
   // The proxy may not have got the answer that has brought them further.
@@ -35,7 +35,7 @@ void KeptChanges::GiveBack(const v1::ShardEvaluateRequest& request, std::shared_
   const uint64_t name = request.kept().name();
   const size_t bytes = changes->bytes();
   List removed;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (const auto kept = by_name_.find(name); kept != by_name_.end()) Remove(kept->second, &removed);
   while (!all_.empty() && bytes_ + bytes > kMostKeptBytes) Remove(all_.begin(), &removed);
   by_name_[name] = all_.insert(all_.end(), {name, LockHolder::Of(request.transaction()), request.kept().until(),
@@ -50,7 +50,7 @@ void KeptChanges::Remove(List::iterator kept, List* removed) {
 }
 
 void KeptChanges::End(LockHolder holder) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto next = all_.begin(); next != all_.end();) {
     if (const auto kept = next++; kept->holder == holder) Remove(kept, &ended_);
   }
@@ -58,7 +58,7 @@ void KeptChanges::End(LockHolder holder) {
 
 void KeptChanges::Tidy(MonotonicTime now) {
   List removed;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   removed.swap(ended_);
   while (!all_.empty() && now - all_.front().used > kTransactionLifetime) Remove(all_.begin(), &removed);
 }

@@ -5,10 +5,10 @@
 #include <cstdint>
 #include <list>
 #include <memory>
-#include <mutex>
 
 #include "absl/container/flat_hash_map.h"
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "shard/history/memory_overlay.h"
 #include "shard/transaction/lock_table.h"
 #include "terrane/v1/shard.pb.h"
@@ -38,14 +38,14 @@ class KeptChanges {
   };
   using List = std::list<Kept>;
 
-  // REQUIRES: mutex_. Its memory is freed with `removed`.
-  void Remove(List::iterator kept, List* removed);
+  // Its memory is freed with `removed`.
+  void Remove(List::iterator kept, List* removed) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  std::mutex mutex_;
-  List all_;  // the one that was used longest ago comes first
-  absl::flat_hash_map<uint64_t, List::iterator> by_name_;
-  List ended_;
-  size_t bytes_ = 0;  // of all_
+  Mutex mutex_;
+  List all_ ABSL_GUARDED_BY(mutex_);  // the one that was used longest ago comes first
+  absl::flat_hash_map<uint64_t, List::iterator> by_name_ ABSL_GUARDED_BY(mutex_);
+  List ended_ ABSL_GUARDED_BY(mutex_);
+  size_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // of all_
 };
 
 }  // namespace terrane::shard

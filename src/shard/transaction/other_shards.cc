@@ -23,7 +23,7 @@ absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, M
   const std::string& name = shard.route().shard();
   if (shard.endpoints().empty()) return Unavailable("no endpoint of shard ", name, " is known");
   const std::vector<std::string> endpoints(shard.endpoints().begin(), shard.endpoints().end());
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   if (cancelled_) return absl::CancelledError("this replica is stopping");
   std::unique_ptr<rpc::LeaderClient>& known = clients_[name];
   if (known == nullptr) known = std::make_unique<rpc::LeaderClient>(pool_, endpoints, "shard " + name, name);
@@ -74,7 +74,7 @@ absl::StatusOr<v1::ChunkHistory> OtherShards::ReadHistory(const std::string& sha
 
 void OtherShards::Cancel() {
   metadata_.Cancel();
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   cancelled_ = true;
   for (const auto& [shard, client] : clients_) client->Cancel();
 }

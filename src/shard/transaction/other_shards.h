@@ -3,10 +3,10 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "net/rpc/channel.h"
 #include "shard/metadata_link.h"
 #include "terrane/v1/shard.pb.h"
@@ -41,9 +41,10 @@ class OtherShards {
 
   MetadataLink& metadata_;
   rpc::ChannelPool* const pool_;
-  std::mutex mutex_;
-  std::map<std::string, std::unique_ptr<rpc::LeaderClient>> clients_;  // by shard; never removed
-  bool cancelled_ = false;
+  Mutex mutex_;
+  // By shard. A client is never removed.
+  std::map<std::string, std::unique_ptr<rpc::LeaderClient>> clients_ ABSL_GUARDED_BY(mutex_);
+  bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace terrane::shard

@@ -3,9 +3,9 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "shard/state/proposer.h"
 
 namespace terrane::shard {
@@ -17,17 +17,21 @@ class TimeReservation {
 
   // Whether an applied entry of this term reserves `time`. Renews a reservation that ends soon.
   bool Covers(Term term, uint64_t time) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     if (term != term_ || time > until_) return false;
-    if (time + HybridSpan(kRenewBefore) > until_) Renew(std::move(lock), term, time);
+    const bool must_renew = time + HybridSpan(kRenewBefore) > until_ && !std::exchange(renewing_, true);
+    lock.unlock();
+    if (must_renew) Renew(term, time);
     return true;
   }
 
   // Calls `then` on the apply thread when the next reservation has been applied or has failed. Ask Covers again then.
   void Extend(Term term, uint64_t time, std::function<void(absl::Status)> then) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     waiting_.push_back(std::move(then));
-    Renew(std::move(lock), term, time);
+    if (std::exchange(renewing_, true)) return;
+    lock.unlock();
+    Renew(term, time);
   }
 
  private:
@@ -35,9 +39,8 @@ class TimeReservation {
   static constexpr std::chrono::milliseconds kLength{300};
   static constexpr std::chrono::milliseconds kRenewBefore{50};
 
-  void Renew(std::unique_lock<std::mutex> lock, Term term, uint64_t time) {
-    if (std::exchange(renewing_, true)) return;
-    lock.unlock();
+  // The caller has set renewing_.
+  void Renew(Term term, uint64_t time) ABSL_LOCKS_EXCLUDED(mutex_) {
     // Not from the time of the log, or the reservations of several leaders in a row would add up.
     const uint64_t until = std::max(HybridSpan(proposer_.Present() + kLength), time + HybridSpan(2 * kRenewBefore));
     terrane::v1::ShardEntry entry;
@@ -49,7 +52,7 @@ class TimeReservation {
   }
 
   void Renewed(const absl::Status& status, Term term, uint64_t until) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     renewing_ = false;
     if (status.ok()) {
       term_ = term;
@@ -61,11 +64,11 @@ class TimeReservation {
   }
 
   Proposer& proposer_;
-  std::mutex mutex_;
-  Term term_;
-  uint64_t until_ = 0;
-  bool renewing_ = false;
-  std::vector<std::function<void(absl::Status)>> waiting_;  // only while renewing_
+  Mutex mutex_;
+  Term term_ ABSL_GUARDED_BY(mutex_);
+  uint64_t until_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool renewing_ ABSL_GUARDED_BY(mutex_) = false;
+  std::vector<std::function<void(absl::Status)>> waiting_ ABSL_GUARDED_BY(mutex_);  // only while renewing_
 };
 
 }  // namespace terrane::shard

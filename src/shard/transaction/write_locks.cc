@@ -25,7 +25,7 @@ absl::Status NotLockedYet(std::string_view why) {
 
 void WriteLocks::Update(absl::FunctionRef<void(MonotonicTime)> change) {
   std::vector<std::function<void()>> due;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   change(clock_.Now());
   if (has_stopped_) table_.Clear();
   any_ = !table_.empty();
@@ -34,7 +34,7 @@ void WriteLocks::Update(absl::FunctionRef<void(MonotonicTime)> change) {
   lock.unlock();
   if (needs_tick) {
     timer_.After(kLockTick, [this] {
-      Update([this](MonotonicTime now) {
+      Update([this](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
         ticks_ = false;
         table_.Expire(now);
       });
@@ -46,7 +46,7 @@ void WriteLocks::Update(absl::FunctionRef<void(MonotonicTime)> change) {
 absl::Status WriteLocks::Take(LockHolder holder, v1::Locking locking, CopyId copy, LatchName name) {
   absl::Status status;
   if (locking == v1::LOCKS_NOTHING && !Any()) return status;
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (locking == v1::LOCKS_FULLY && now < complete_from_) {
       status = NotLockedYet("the shard waits until open transactions have renewed their locks");
     } else if (locking != v1::LOCKS_NOTHING && table_.IsTurnOfWrites(name)) {
@@ -60,7 +60,7 @@ absl::Status WriteLocks::Take(LockHolder holder, v1::Locking locking, CopyId cop
 
 void WriteLocks::Claim(LockHolder holder, std::vector<LatchName> names, std::chrono::milliseconds length,
                        std::function<void()> then) {
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     // A claim must not take a lock away either.
     if (now < complete_from_) names.clear();
     waiting_[++last_ticket_] = std::move(then);
@@ -70,33 +70,33 @@ void WriteLocks::Claim(LockHolder holder, std::vector<LatchName> names, std::chr
 
 absl::Status WriteLocks::CheckCommit(LockHolder holder, LatchName name) {
   if (!Any()) return absl::OkStatus();
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return table_.MayCommit(holder, name) ? absl::OkStatus() : LockedByAnother(name);
 }
 
 void WriteLocks::EndClaims(LockHolder holder) {
-  if (Any()) Update([&](MonotonicTime now) { table_.EndClaims(holder, now); });
+  if (Any()) Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { table_.EndClaims(holder, now); });
 }
 
 void WriteLocks::End(LockHolder holder) {
-  if (Any()) Update([&](MonotonicTime now) { table_.End(holder, now); });
+  if (Any()) Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { table_.End(holder, now); });
 }
 
 bool WriteLocks::Pass(LatchName name) {
   bool passes = true;
-  Update([&](MonotonicTime now) { passes = table_.Pass(name, now); });
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { passes = table_.Pass(name, now); });
   return passes;
 }
 
 void WriteLocks::Await(LatchName name, std::function<void()> then) {
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     waiting_[++last_ticket_] = std::move(then);
     table_.Await(last_ticket_, name, now);
   });
 }
 
 std::vector<LockHolder> WriteLocks::WritersIn(CopyId copy) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return table_.WritersIn(copy);
 }
 
@@ -107,7 +107,7 @@ void WriteLocks::Restore(LockHolder holder, CopyId copy, const Names& names, Mon
 v1::ShardLocksResponse WriteLocks::Keep(const v1::ShardLocksRequest& request) {
   const LockHolder holder = LockHolder::Of(request.transaction());
   v1::ShardLocksResponse response;
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     for (const std::string& shard : table_.HandedTo(holder)) response.add_handed_to(shard);
     if (request.ends()) return table_.End(holder, now);
     for (const v1::CopyLocks& lost : request.lost()) Restore(holder, CopyId(lost.copy_id()), lost.names(), now);
@@ -117,14 +117,14 @@ v1::ShardLocksResponse WriteLocks::Keep(const v1::ShardLocksRequest& request) {
 }
 
 bool WriteLocks::HandOver(CopyId copy, const std::string& shard, v1::HandedLocks* handed) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (clock_.Now() < complete_from_) return false;
   *handed = table_.HandOver(copy, shard);
   return true;
 }
 
 void WriteLocks::TakeOver(CopyId copy, const v1::HandedLocks* handed) {
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (handed == nullptr) {
       complete_from_ = now + kTimeForRenewals;
       return table_.DoubtAll();
@@ -135,14 +135,14 @@ void WriteLocks::TakeOver(CopyId copy, const v1::HandedLocks* handed) {
 }
 
 void WriteLocks::BeginTerm(bool after_transactions) {
-  Update([&](MonotonicTime now) {
+  Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     table_.Clear();
     if (after_transactions) complete_from_ = now + kTimeForRenewals;
   });
 }
 
 void WriteLocks::Stop() {
-  Update([this](MonotonicTime) { has_stopped_ = true; });
+  Update([this](MonotonicTime) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { has_stopped_ = true; });
 }
 
 }  // namespace terrane::shard

@@ -5,13 +5,13 @@
 #include <atomic>
 #include <chrono>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "common/runtime/timer.h"
 #include "shard/transaction/lock_table.h"
 
@@ -52,19 +52,19 @@ class WriteLocks {
 
   // Runs change(now) under the mutex, and then continues those who need not wait any more.
   void Update(absl::FunctionRef<void(MonotonicTime)> change);
-  // REQUIRES: mutex_
-  void Restore(LockHolder holder, CopyId copy, const Names& names, MonotonicTime now);
+  void Restore(LockHolder holder, CopyId copy, const Names& names, MonotonicTime now)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock& clock_;
   Timer& timer_;
   std::atomic<bool> any_{false};
-  std::mutex mutex_;
-  LockTable table_;
-  absl::flat_hash_map<LockTable::Ticket, std::function<void()>> waiting_;
-  LockTable::Ticket last_ticket_ = 0;
-  MonotonicTime complete_from_ = MonotonicTime::min();  // before, proxies may still bring locks
-  bool ticks_ = false;
-  bool has_stopped_ = false;
+  Mutex mutex_;
+  LockTable table_ ABSL_GUARDED_BY(mutex_);
+  absl::flat_hash_map<LockTable::Ticket, std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
+  LockTable::Ticket last_ticket_ ABSL_GUARDED_BY(mutex_) = 0;
+  MonotonicTime complete_from_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();  // before, proxies may still bring locks
+  bool ticks_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace terrane::shard

@@ -43,7 +43,7 @@ const CopyIndex* IdIndexOf(const IndexesOfCopy* schema) {
 }
 
 std::vector<CopyId> IdIndexes::CopiesOf(CollectionId collection, const std::shared_ptr<const Indexes::Map>& all) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (std::exchange(listed_, all) != all) {
     copies_.clear();
     for (const auto& [copy, schema] : *all) {

@@ -5,9 +5,9 @@
 
 #include <map>
 #include <memory>
-#include <mutex>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "shard/core.h"
 #include "shard/state/indexes.h"
 
@@ -19,9 +19,9 @@ class IdIndexes {
   std::vector<CopyId> CopiesOf(CollectionId collection, const std::shared_ptr<const Indexes::Map>& all);
 
  private:
-  std::mutex mutex_;
-  std::shared_ptr<const Indexes::Map> listed_;
-  std::map<CollectionId, std::vector<CopyId>> copies_;
+  Mutex mutex_;
+  std::shared_ptr<const Indexes::Map> listed_ ABSL_GUARDED_BY(mutex_);
+  std::map<CollectionId, std::vector<CopyId>> copies_ ABSL_GUARDED_BY(mutex_);
 };
 
 // Null: the copy has no complete one. `schema` may be null.

@@ -4,13 +4,13 @@
 
 #include <cstdint>
 #include <functional>
-#include <mutex>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 
 namespace terrane::shard {
 
@@ -34,7 +34,7 @@ class WaitingGroups {
 
   // Resumes the first one at once.
   void Join(const std::string& name, Waiter waiter) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const auto [group, is_first] = groups_.try_emplace(name);
     if (!is_first) return group->second.push_back(std::move(waiter));
     lock.unlock();
@@ -42,13 +42,13 @@ class WaitingGroups {
   }
   // Returns those that have joined, in their order. Later ones begin another group.
   Group Close(const std::string& name) {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     return std::move(groups_.extract(name).mapped());
   }
 
  private:
-  std::mutex mutex_;
-  absl::flat_hash_map<std::string, Group> groups_;
+  Mutex mutex_;
+  absl::flat_hash_map<std::string, Group> groups_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -11,7 +11,7 @@ void WriteBrake::Update(const storage::StoreStatistics& store, MonotonicTime now
   constexpr double kFullRate = 1 << 30;
   constexpr double kHalvings = 10;
   bytes_per_second_ = store.compaction_lag > 0 ? kFullRate * std::exp2(-kHalvings * store.compaction_lag) : 0;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const MonotonicTime before = std::exchange(updated_, now);
   if (store.is_stalled && before.count() != 0) totals_.stalled += now - before;
 }
@@ -21,7 +21,7 @@ std::chrono::nanoseconds WriteBrake::Admit(size_t bytes, MonotonicTime now) {
   if (rate == 0) return {};
   const auto takes = std::chrono::duration_cast<std::chrono::nanoseconds>(
       std::chrono::duration<double>(static_cast<double>(bytes) / rate));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const MonotonicTime begin = std::clamp<MonotonicTime>(free_from_, now, now + kLongestDelay);
   free_from_ = begin + takes;
   totals_.delayed += begin - now;
@@ -29,7 +29,7 @@ std::chrono::nanoseconds WriteBrake::Admit(size_t bytes, MonotonicTime now) {
 }
 
 WriteBrake::Totals WriteBrake::totals() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return totals_;
 }
 

@@ -5,9 +5,9 @@
 #include <atomic>
 #include <chrono>
 #include <cstddef>
-#include <mutex>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "storage/store.h"
 
 namespace terrane::shard {
@@ -32,10 +32,10 @@ class WriteBrake {
 
  private:
   std::atomic<double> bytes_per_second_{0};  // 0: no limit
-  mutable std::mutex mutex_;
-  MonotonicTime updated_{0};
-  MonotonicTime free_from_{0};
-  Totals totals_;
+  mutable Mutex mutex_;
+  MonotonicTime updated_ ABSL_GUARDED_BY(mutex_){0};
+  MonotonicTime free_from_ ABSL_GUARDED_BY(mutex_){0};
+  Totals totals_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

@@ -7,7 +7,6 @@
 #include <array>
 #include <atomic>
 #include <chrono>
-#include <mutex>
 #include <thread>
 #include <utility>
 #include <vector>
@@ -16,6 +15,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_format.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/base/utf8.h"
 #include "common/runtime/process.h"
@@ -222,7 +222,7 @@ class S3Store final : public BackupStore {
       absl::StatusOr<S3Answer> answer = SendOnce(handle, request, keys);
       curl_.easy_reset(handle);
       {
-        std::lock_guard lock(mutex_);
+        MutexLock lock(mutex_);
         idle_.push_back(handle);
       }
       if (answer.ok()) has_answered_ = true;
@@ -241,7 +241,7 @@ class S3Store final : public BackupStore {
 
   // A handle keeps its connection for the next request.
   CURL* TakeHandle() const {
-    std::lock_guard lock(mutex_);
+    MutexLock lock(mutex_);
     if (idle_.empty()) return curl_.easy_init();
     CURL* const handle = idle_.back();
     idle_.pop_back();
@@ -314,8 +314,8 @@ class S3Store final : public BackupStore {
   const std::chrono::milliseconds patience_;
   mutable std::atomic<bool> has_answered_{false};
   const std::function<bool()> cancelled_;
-  mutable std::mutex mutex_;
-  mutable std::vector<CURL*> idle_;  // guarded by mutex_
+  mutable Mutex mutex_;
+  mutable std::vector<CURL*> idle_ ABSL_GUARDED_BY(mutex_);
 };
 
 bool IsS3Endpoint(const std::string& endpoint) {

@@ -43,24 +43,23 @@ std::string S3Variable(const char* name) {
 }
 
 absl::StatusOr<std::unique_ptr<S3KeySource>> S3KeySource::FromEnvironment() {
-  auto source = std::make_unique<S3KeySource>();
+  auto source = std::make_unique<S3KeySource>(
+      S3Keys{S3Variable("AWS_ACCESS_KEY_ID"), S3Variable("AWS_SECRET_ACCESS_KEY"), S3Variable("AWS_SESSION_TOKEN")});
   source->command_ = S3Variable(kKeysCommandVariable);
-  source->keys_ = {S3Variable("AWS_ACCESS_KEY_ID"), S3Variable("AWS_SECRET_ACCESS_KEY"),
-                   S3Variable("AWS_SESSION_TOKEN")};
   TERRANE_RETURN_IF_ERROR(source->Renew(source->Get()).status());
-  if (source->keys_.id.empty() || source->keys_.secret.empty())
+  if (const S3Keys keys = source->Get(); keys.id.empty() || keys.secret.empty())
     return InvalidArgument("S3 needs the environment variables AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or ",
                            kKeysCommandVariable);
   return source;
 }
 
 S3Keys S3KeySource::Get() const {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   return keys_;
 }
 
 absl::StatusOr<bool> S3KeySource::Renew(const S3Keys& refused) {
-  std::lock_guard lock(mutex_);
+  MutexLock lock(mutex_);
   if (!command_.empty() && keys_ == refused) {
     TERRANE_ASSIGN_OR_RETURN(keys_, KeysFromCommand(command_));
   }

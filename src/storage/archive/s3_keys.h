@@ -2,11 +2,11 @@
 #pragma once
 
 #include <memory>
-#include <mutex>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 
 namespace terrane::archive {
 
@@ -31,8 +31,8 @@ class S3KeySource {
 
  private:
   std::string command_;
-  mutable std::mutex mutex_;
-  S3Keys keys_;
+  mutable Mutex mutex_;
+  S3Keys keys_ ABSL_GUARDED_BY(mutex_);
 };
 
 // What a shell command prints, up to 64 KiB. Errors call it `name`.

@@ -1,11 +1,11 @@
 #include "storage/archive/shard_files.h"
 
 #include <algorithm>
-#include <mutex>
 #include <set>
 #include <utility>
 
 #include "common/base/crc32c.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "storage/archive/run_jobs.h"
 
@@ -88,8 +88,10 @@ absl::StatusOr<v1::ShardChangeFile> ShardFileSource::Changes(const v1::ShardFile
 
 absl::StatusOr<v1::CheckedFiles> CheckShardFiles(ShardFileSource& source, const v1::CheckFilesRequest& request,
                                                  size_t threads, const std::function<absl::Status(int64_t)>& checked) {
-  std::mutex mutex;
-  v1::CheckedFiles total;
+  struct {
+    Mutex mutex;
+    v1::CheckedFiles sums ABSL_GUARDED_BY(mutex);
+  } total;
   const auto check = [&](size_t job) -> absl::Status {
     const auto number = static_cast<int>(job);
     if (number < request.document_files_size()) {
@@ -100,13 +102,14 @@ absl::StatusOr<v1::CheckedFiles> CheckShardFiles(ShardFileSource& source, const 
     TERRANE_ASSIGN_OR_RETURN(const v1::ShardChangeFile changes, source.Changes(file));
     const v1::CheckedFiles sums = SumOfChanges(request, file.name(), changes);
     {
-      const std::lock_guard lock(mutex);
-      AddCheckedFiles(sums, &total);
+      const MutexLock lock(total.mutex);
+      AddCheckedFiles(sums, &total.sums);
     }
     return checked(file.bytes());
   };
   TERRANE_RETURN_IF_ERROR(RunJobs(request.document_files().size() + request.change_files().size(), threads, check));
-  return total;
+  const MutexLock lock(total.mutex);
+  return std::move(total.sums);
 }
 
 void AddCheckedFiles(const v1::CheckedFiles& more, v1::CheckedFiles* total) {
