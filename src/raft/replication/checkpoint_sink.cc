@@ -19,7 +19,7 @@ CheckpointPlace CheckpointSink::Place() const {
 }
 
 CheckpointSink::Progress CheckpointSink::progress() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return progress_;
 }
 
@@ -37,10 +37,11 @@ absl::Status CheckpointSink::StoreProgress() {
   TERRANE_RETURN_IF_ERROR(file_system_->SyncDirectory(directory_));
   if (checkpoint_.id.empty()) return absl::OkStatus();
   stored_files_ = files_;
+  const Progress announced = progress();
   const std::string lines =
-      StrCat("id ", absl::BytesToHexString(checkpoint_.id), "\nfrom ", progress_.from.value(), "\nposition ",
+      StrCat("id ", absl::BytesToHexString(checkpoint_.id), "\nfrom ", announced.from.value(), "\nposition ",
              checkpoint_.point.position.value(), "\nterm ", checkpoint_.point.term.value(), "\nconfiguration ",
-             absl::BytesToHexString(checkpoint_.configuration), "\nbytes ", progress_.bytes, "\nlast ",
+             absl::BytesToHexString(checkpoint_.configuration), "\nbytes ", announced.bytes, "\nlast ",
              absl::BytesToHexString(last_whole_), "\nfiles ", files_, "\npresent ", whole_bytes_, "\nended ",
              ended_ ? 1 : 0, "\n");
   return WriteFileAtomically(file_system_, ProgressFile(), SealLines(lines));
@@ -74,7 +75,7 @@ absl::Status CheckpointSink::LoadProgress() {
   stored_files_ = files_;
   whole_ = true;
   ended_ = number("ended") != 0;
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   progress_ = {ReplicaId(number("from")), checkpoint_.point, checkpoint_.configuration, number("bytes"), whole_bytes_};
   return absl::OkStatus();
 }
@@ -89,7 +90,7 @@ absl::Status CheckpointSink::Discard() {
   whole_ = ended_ = false;
   mismatches_.clear();
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     progress_ = {.received = progress_.received};
   }
   if (file_system_->Exists(ProgressFile())) {
@@ -121,7 +122,7 @@ absl::Status CheckpointSink::BeginCheckpoint(const v1::CheckpointHeader& header)
   if (!continues) {
     TERRANE_RETURN_IF_ERROR(Discard());
     TERRANE_RETURN_IF_ERROR(MakeDirectories(file_system_, directory_));
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     progress_ = {asked_,
                  {Position(header.position()), Term(header.term())},
                  header.configuration(),
@@ -129,8 +130,10 @@ absl::Status CheckpointSink::BeginCheckpoint(const v1::CheckpointHeader& header)
                  0,
                  progress_.received};
   }
-  if (check_space_)
-    TERRANE_RETURN_IF_ERROR(check_space_(progress_.bytes - std::min(progress_.bytes, progress_.present)));
+  if (check_space_) {
+    const Progress so_far = progress();
+    TERRANE_RETURN_IF_ERROR(check_space_(so_far.bytes - std::min(so_far.bytes, so_far.present)));
+  }
   if (continues) return absl::OkStatus();
   checkpoint_.id = header.id();
   checkpoint_.point = {Position(header.position()), Term(header.term())};
@@ -161,7 +164,7 @@ absl::Status CheckpointSink::TakeData(std::string_view data) {
   TERRANE_RETURN_IF_ERROR(out_->Write(written_, data));
   written_ += data.size();
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     progress_.received += data.size();
     progress_.present = whole_bytes_ + written_;
   }

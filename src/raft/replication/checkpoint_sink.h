@@ -4,10 +4,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/base/mutex.h"
 #include "raft/replication/checkpoint_stream.h"
 
 namespace terrane::replication {
@@ -81,8 +81,8 @@ class CheckpointSink {
   std::string last_whole_;     // the last of files_
   uint64_t whole_bytes_ = 0;   // of files_
   uint64_t stored_files_ = 0;  // so many of them are in the progress file
-  mutable std::mutex mutex_;   // other threads read progress_
-  Progress progress_;
+  mutable Mutex mutex_;
+  Progress progress_ ABSL_GUARDED_BY(mutex_);
 
   // The current file, or the last one.
   v1::CheckpointFile file_;  // without a name: there is none yet

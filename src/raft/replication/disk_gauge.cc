@@ -23,12 +23,12 @@ void DiskGauge::Stop() {
 
 void DiskGauge::Measure() {
   const absl::StatusOr<DiskSpace> space = file_system_->Space(directory_);
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   space_ = space.ok() ? std::optional(*space) : std::nullopt;
 }
 
 std::optional<DiskSpace> DiskGauge::Space() const {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   return space_;
 }
 

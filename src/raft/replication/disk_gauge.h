@@ -3,9 +3,9 @@
 
 #include <chrono>
 #include <filesystem>
-#include <mutex>
 #include <optional>
 
+#include "common/base/mutex.h"
 #include "common/runtime/loop_thread.h"
 #include "raft/replication/file_system.h"
 
@@ -33,8 +33,8 @@ class DiskGauge {
   FileSystem* const file_system_;
   const std::filesystem::path directory_;
   const uint64_t reserve_bytes_;
-  mutable std::mutex mutex_;
-  std::optional<DiskSpace> space_;
+  mutable Mutex mutex_;
+  std::optional<DiskSpace> space_ ABSL_GUARDED_BY(mutex_);
   LoopThread loop_;
 };
 

@@ -6,9 +6,10 @@
 #pragma once
 
 #include <functional>
-#include <mutex>
 #include <utility>
 #include <vector>
+
+#include "common/base/mutex.h"
 
 namespace terrane::replication {
 
@@ -16,26 +17,26 @@ namespace terrane::replication {
 class EarlyAnswers {
  public:
   void Add(std::function<void()> tell) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     waiting_.push_back(std::move(tell));
   }
 
   // When it returns, everything that was added before this call has run, on this thread or another one. Do not call it
   // from such a function, or with a lock that one of them takes.
   void Run() {
-    std::lock_guard turn(running_);
+    const MutexLock turn(running_);
     std::vector<std::function<void()>> due;
     {
-      std::lock_guard lock(mutex_);
+      const MutexLock lock(mutex_);
       due.swap(waiting_);
     }
     for (const auto& tell : due) tell();
   }
 
  private:
-  std::mutex running_;
-  std::mutex mutex_;
-  std::vector<std::function<void()>> waiting_;
+  Mutex running_;  // Guards no field. Only one thread runs answers at a time.
+  Mutex mutex_;
+  std::vector<std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::replication

@@ -33,7 +33,7 @@ void LogLoader::Start() {
 
 void LogLoader::Push(const raft::Load& load) {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     loads_.push_back(load);
   }
   wake_.notify_one();
@@ -41,7 +41,7 @@ void LogLoader::Push(const raft::Load& load) {
 
 void LogLoader::Stop() {
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     stop_ = true;
   }
   wake_.notify_one();
@@ -50,9 +50,10 @@ void LogLoader::Stop() {
 
 void LogLoader::Run() {
   auto next_check = std::chrono::steady_clock::now() + kPausesBetweenRounds * check_pause_;
-  std::unique_lock lock(mutex_);
+  MutexLock lock(mutex_);
   while (true) {
-    wake_.wait_until(lock, next_check, [this] { return stop_ || !loads_.empty(); });
+    wake_.wait_until(lock, next_check,
+                     [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stop_ || !loads_.empty(); });
     if (stop_) return;
     const std::deque<raft::Load> loads = std::exchange(loads_, {});
     lock.unlock();

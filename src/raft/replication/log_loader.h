@@ -2,14 +2,13 @@
 #pragma once
 
 #include <chrono>
-#include <condition_variable>
 #include <deque>
 #include <functional>
-#include <mutex>
 #include <thread>
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "raft/core.h"
 #include "raft/replication/log_file.h"
 
@@ -49,10 +48,10 @@ class LogLoader {
   const std::chrono::milliseconds check_pause_;
   const Callbacks callbacks_;
   uint64_t checked_ = 0;  // the last segment in this round; loader's thread only
-  std::mutex mutex_;
-  std::condition_variable wake_;
-  std::deque<raft::Load> loads_;
-  bool stop_ = false;
+  Mutex mutex_;
+  ConditionVariable wake_;
+  std::deque<raft::Load> loads_ ABSL_GUARDED_BY(mutex_);
+  bool stop_ ABSL_GUARDED_BY(mutex_) = false;
   std::thread thread_;
 };
 

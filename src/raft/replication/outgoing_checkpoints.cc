@@ -74,14 +74,14 @@ absl::Status OutgoingCheckpoints::Load(const std::filesystem::path& directory) {
   for (size_t i = 0; i < checkpoint.files.size(); ++i) {
     if (!std::ranges::binary_search(present, checkpoint.files[i].first)) checkpoint.use->freed = i + 1;
   }
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   auto kept = std::make_shared<Kept>(options_.file_system, std::move(checkpoint), options_.clock->Now());
   GiveUpLocked(std::exchange(kept_[peer], std::move(kept)));
   return absl::OkStatus();
 }
 
 std::shared_ptr<const Checkpoint> OutgoingCheckpoints::Lend(ReplicaId peer, Position at_least, const std::string& id) {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   const auto found = kept_.find(peer);
   if (found == kept_.end()) return nullptr;
   const Checkpoint& checkpoint = found->second->checkpoint;
@@ -107,7 +107,7 @@ absl::StatusOr<std::shared_ptr<const Checkpoint>> OutgoingCheckpoints::Take(
     made = WriteFileAtomically(file_system, AboutFileOf(checkpoint.directory), AboutLines(peer, checkpoint));
   auto kept = std::make_shared<Kept>(file_system, std::move(checkpoint), options_.clock->Now());
   TERRANE_RETURN_IF_ERROR(Annotate(made, "while taking a checkpoint"));
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   if (closed_) return Unavailable("this replica is stopping");
   GiveUpLocked(std::exchange(kept_[peer], kept));
   return std::shared_ptr<const Checkpoint>(kept, &kept->checkpoint);
@@ -120,7 +120,7 @@ void OutgoingCheckpoints::GiveUpLocked(std::shared_ptr<Kept> kept) {
 }
 
 absl::Status OutgoingCheckpoints::Expire() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   absl::Status damage;
   for (auto entry = kept_.begin(); entry != kept_.end();) {
     Kept& kept = *entry->second;
@@ -139,7 +139,7 @@ absl::Status OutgoingCheckpoints::Expire() {
 }
 
 void OutgoingCheckpoints::GiveUpAll() {
-  const std::lock_guard lock(mutex_);
+  const MutexLock lock(mutex_);
   for (auto& [peer, kept] : std::exchange(kept_, {})) GiveUpLocked(std::move(kept));
 }
 
@@ -147,7 +147,7 @@ void OutgoingCheckpoints::Close() {
   std::map<ReplicaId, std::shared_ptr<Kept>> all;
   std::unique_ptr<Executor> cleaner;
   {
-    const std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     closed_ = true;
     all.swap(kept_);
     cleaner.swap(cleaner_);

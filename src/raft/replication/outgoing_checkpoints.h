@@ -10,10 +10,10 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <mutex>
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 #include "raft/replication/file_system.h"
 #include "raft/replication/identity.h"
@@ -74,14 +74,14 @@ class OutgoingCheckpoints {
     std::atomic<bool> stays{false};
   };
   absl::Status Load(const std::filesystem::path& directory);
-  void GiveUpLocked(std::shared_ptr<Kept> kept);
+  void GiveUpLocked(std::shared_ptr<Kept> kept) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Options options_;
   uint64_t taken_ = 0;
-  std::mutex mutex_;
-  std::map<ReplicaId, std::shared_ptr<Kept>> kept_;
-  std::unique_ptr<Executor> cleaner_;  // removing may take long; null until it is needed
-  bool closed_ = false;
+  Mutex mutex_;
+  std::map<ReplicaId, std::shared_ptr<Kept>> kept_ ABSL_GUARDED_BY(mutex_);
+  std::unique_ptr<Executor> cleaner_ ABSL_GUARDED_BY(mutex_);  // removing may take long; null until it is needed
+  bool closed_ ABSL_GUARDED_BY(mutex_) = false;
 };
 
 }  // namespace terrane::replication

@@ -98,14 +98,14 @@ void PeerService::Open(PeerReceiver* receiver) {
   opening_ = ++openings;
   gate_.Open(receiver);
   streams_.Open();
-  std::lock_guard lock(wait_mutex_);
+  const MutexLock lock(wait_mutex_);
   open_ = true;
 }
 
 void PeerService::Close() {
   gate_.Close();
   streams_.EndAll();
-  std::lock_guard lock(wait_mutex_);
+  const MutexLock lock(wait_mutex_);
   open_ = false;
   closed_.notify_all();
 }
@@ -224,7 +224,7 @@ grpc::ServerWriteReactor<v1::CheckpointChunk>* PeerService::FetchCheckpoint(grpc
 }
 
 absl::Status PeerService::WaitTurn(uint64_t bytes, const rpc::ServerStream<v1::CheckpointChunk>& stream) {
-  std::unique_lock lock(wait_mutex_);
+  MutexLock lock(wait_mutex_);
   const MonotonicTime asked = clock_->Now();
   const RateLimiter::Turn turn =
       limiter_.Take(static_cast<int64_t>(bytes), static_cast<double>(checkpoint_bytes_per_second_), asked);

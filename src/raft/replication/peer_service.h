@@ -4,12 +4,12 @@
 
 #include <grpcpp/grpcpp.h>
 
-#include <condition_variable>
 #include <mutex>
 #include <set>
 #include <string>
 
 #include "common/base/clock.h"
+#include "common/base/mutex.h"
 #include "common/base/rate_limiter.h"
 #include "common/runtime/executor.h"
 #include "net/frames/feed.h"
@@ -25,7 +25,7 @@ namespace terrane::replication {
 class Gate {
  public:
   void Open(PeerReceiver* receiver) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     receiver_ = receiver;
   }
   // After this returns, no call to the receiver is running, and none will begin.
@@ -33,15 +33,15 @@ class Gate {
   // Calls `fn` with the receiver. False: closed.
   template <typename Fn>
   bool With(Fn fn) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     if (receiver_ == nullptr) return false;
     fn(receiver_);
     return true;
   }
 
  private:
-  std::mutex mutex_;
-  PeerReceiver* receiver_ = nullptr;
+  Mutex mutex_;
+  PeerReceiver* receiver_ ABSL_GUARDED_BY(mutex_) = nullptr;
 };
 
 class IncomingStream;
@@ -55,6 +55,7 @@ class IncomingStreams {
   void EndAll();
 
  private:
+  // Not checked, because it is recursive: a stream that EndAll ends may remove itself at once.
   std::recursive_mutex mutex_;
   bool open_ = false;
   std::set<IncomingStream*> streams_;
@@ -115,10 +116,10 @@ class PeerService final : public v1::RaftTransport::CallbackService, public fram
   IncomingStreams streams_;
   const uint64_t checkpoint_bytes_per_second_;  // of all streams together; 0: no limit
   Clock* const clock_;
-  std::mutex wait_mutex_;
-  RateLimiter limiter_;  // under wait_mutex_
-  std::condition_variable closed_;
-  bool open_ = false;  // under wait_mutex_
+  Mutex wait_mutex_;
+  RateLimiter limiter_ ABSL_GUARDED_BY(wait_mutex_);
+  ConditionVariable closed_;
+  bool open_ ABSL_GUARDED_BY(wait_mutex_) = false;
   Executor executor_;  // destroyed first, because its tasks use the other members
 };
 

@@ -1,9 +1,9 @@
 #include "raft/replication/transport_switch.h"
 
 #include <map>
-#include <mutex>
 #include <optional>
 
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "net/rpc/role_calls.h"
 #include "raft/replication/peer_service.h"
@@ -18,12 +18,12 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService, p
   }
 
   void Add(const std::string& group, PeerService* service) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     groups_[group] = {service, std::make_shared<rpc::RoleCalls>()};
   }
 
   void Remove(const std::string& group) {
-    std::unique_lock lock(mutex_);
+    MutexLock lock(mutex_);
     const auto removed = groups_.extract(group);
     lock.unlock();
     if (removed) removed.mapped().calls->Close(std::chrono::milliseconds(0));
@@ -84,7 +84,7 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService, p
 
   // The service lives until the call is ended.
   std::optional<Group> Enter(const std::string& group) {
-    std::lock_guard lock(mutex_);
+    const MutexLock lock(mutex_);
     const auto found = groups_.find(group);
     if (found == groups_.end() || !found->second.calls->Begin()) return std::nullopt;
     return found->second;
@@ -100,8 +100,8 @@ class TransportSwitch::Impl final : public v1::RaftTransport::CallbackService, p
 
   std::string cluster_;
   std::function<void(const ForeignCall&)> on_foreign_;
-  std::mutex mutex_;
-  std::map<std::string, Group> groups_;
+  Mutex mutex_;
+  std::map<std::string, Group> groups_ ABSL_GUARDED_BY(mutex_);
 };
 
 TransportSwitch::TransportSwitch() : impl_(std::make_unique<Impl>()) {}
