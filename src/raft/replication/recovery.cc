@@ -1,4 +1,6 @@
 // Reads a replica's directory at start and returns the state with which the Raft core begins.
+#include "raft/replication/recovery.h"
+
 #include <algorithm>
 
 #include "absl/strings/escaping.h"
@@ -6,7 +8,6 @@
 #include "common/base/status.h"
 #include "common/runtime/logging.h"
 #include "raft/replication/lone_start.h"
-#include "raft/replication/replica.h"
 #include "raft/replication/sealed_lines.h"
 #include "raft/replication/state_mark.h"
 
