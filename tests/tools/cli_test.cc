@@ -144,7 +144,7 @@ TEST_F(CliTest, JsonErrorsAreJson) {
 
 TEST_F(CliTest, HelpAndVersion) {
   EXPECT_THAT(Terrane({"--version"}).out, StartsWith("terrane 0.3.0 (commit "));
-  EXPECT_THAT(Terrane({"version", "--json"}).out, StartsWith("{\"version\": \"0.2.0\", \"commit\": "));
+  EXPECT_THAT(Terrane({"version", "--json"}).out, StartsWith("{\"version\": \"0.3.0\", \"commit\": "));
   const std::string move = Terrane({"help", "chunk", "move"}).out;
   EXPECT_THAT(move, HasSubstr("Usage: terrane chunk move COLLECTION --to SHARD [OPTIONS]"));
   EXPECT_THAT(move, HasSubstr("--max-pause"));
