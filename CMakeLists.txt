@@ -24,7 +24,8 @@ set(CMAKE_CXX_FLAGS_SANITIZE "-Og -g1 -fno-omit-frame-pointer")
 
 find_program(TERRANE_CCACHE ccache)
 if(TERRANE_CCACHE)
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1
+  # Without CCACHE_DEPEND, ccache would run the preprocessor once more for each unit that it lacks.
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR} CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1
                                   CCACHE_SLOPPINESS=include_file_mtime,include_file_ctime,pch_defines,time_macros
                                   ${TERRANE_CCACHE})
 endif()

@@ -34,7 +34,7 @@ add_dependencies(terrane-bench-peers keep_session)
 
 # The section `mongodb` needs this load generator, and finds its Python program by the link beside it.
 add_executable(terrane-bench-load mongodb/load.cc mongodb/shop_client.cc)
-terrane_units(terrane-bench-load HOT ALL)
+terrane_units(terrane-bench-load HOT)
 target_include_directories(terrane-bench-load SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
 target_link_libraries(terrane-bench-load PRIVATE ${MONGOC_LINK_LIBRARIES} pthread)
 add_custom_command(TARGET terrane-bench-load POST_BUILD VERBATIM

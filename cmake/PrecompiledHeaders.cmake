@@ -1,5 +1,5 @@
 # The compiler parses the headers of libraries and of protoc once for many targets. No header of src/ is among them, so they
-# open no way around the arrows. The preset `lint` goes without them, and finds missing includes.
+# open no way around the arrows.
 
 set(TERRANE_BASIC_HEADERS
     <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future> <map> <memory>
@@ -42,12 +42,17 @@ function(terrane_uses_rpc target result)
 endfunction()
 
 # terrane_precompiled(target)
-# For a target with the options of the product. Call it after target_link_libraries.
+# For a target with the options of the product. Call it after target_link_libraries and terrane_units.
+# gcc accepts headers that were precompiled with another -O, but can crash on them. So hot code has its own.
 function(terrane_precompiled target)
   terrane_uses_rpc(${target} uses_rpc)
-  if(uses_rpc)
+  get_target_property(hot ${target} TERRANE_HOT)
+  if(uses_rpc AND hot)
+    target_precompile_headers(${target} REUSE_FROM hot_rpc_headers)
+  elseif(uses_rpc)
     target_precompile_headers(${target} REUSE_FROM rpc_headers)
-  elseif(NOT target MATCHES "^(common|stubs)$")
-    target_precompile_headers(${target} REUSE_FROM basic_headers)
+  elseif(hot AND NOT target STREQUAL "common")  # the headers get their flags from `common`
+    target_compile_options(${target} PRIVATE -pthread)  # some libraries add it, and the headers must agree
+    target_precompile_headers(${target} REUSE_FROM hot_basic_headers)
   endif()
 endfunction()

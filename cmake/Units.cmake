@@ -1,20 +1,16 @@
 # How sources are compiled: which files share a run of the compiler, and how much it optimizes.
 
-# terrane_units(target [HOT folders...])
+# A release build optimizes hot code with -O2, and all other code with -O1. Code is hot if it runs for each request or for
+# each document.
+set(TERRANE_HOT_OPTIONS $<$<CONFIG:Release>:-O2>)
+
+# terrane_units(target [HOT])
 # Compiles the target's files of each folder as one unit. That takes a third of the time that single files would, and an edit
 # compiles only its own folder again. Names in unnamed namespaces must differ within a folder.
-#
-# A release build optimizes the HOT folders with -O2, and all others with -O1. A folder is hot if it runs for each request or
-# each document. The folders are relative to the current one; `.` is that folder without its subfolders, and ALL means all.
 function(terrane_units target)
-  cmake_parse_arguments(ARG "" "" "HOT" ${ARGN})
-  foreach(folder ${ARG_HOT})
-    if(NOT folder STREQUAL "ALL" AND NOT IS_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}/${folder})
-      message(FATAL_ERROR "${target} has no folder ${folder}")
-    endif()
-  endforeach()
-  if(ALL IN_LIST ARG_HOT)
-    target_compile_options(${target} PRIVATE $<$<CONFIG:Release>:-O2>)
+  if(HOT IN_LIST ARGN)
+    target_compile_options(${target} PRIVATE ${TERRANE_HOT_OPTIONS})
+    set_target_properties(${target} PROPERTIES TERRANE_HOT ON)
   endif()
   if(NOT TERRANE_UNITS)
     return()
@@ -29,11 +25,6 @@ function(terrane_units target)
     cmake_path(GET source PARENT_PATH folder)
     cmake_path(GET folder FILENAME group)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
-    cmake_path(RELATIVE_PATH folder)
-    if(folder IN_LIST ARG_HOT)
-      set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/${target}.dir/Unity/unity_${group}_cxx.cxx
-                                  PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Release>:-O2>)
-    endif()
   endforeach()
 endfunction()
 

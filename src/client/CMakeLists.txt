@@ -1,1 +1,1 @@
-terrane_library(client DEPS document rpc HOT ALL)
+terrane_library(client DEPS document rpc HOT)

@@ -1,7 +1,7 @@
 terrane_library(common DEPS absl::status absl::statusor absl::strings absl::str_format absl::time absl::flat_hash_map absl::synchronization spdlog::spdlog PkgConfig::XXHASH PkgConfig::TOMLPLUSPLUS Threads::Threads
-                HOT ALL)
-# Objects of their own, so that programs with the C++ client link without the libraries that these files need.
-set_source_files_properties(${TERRANE_SERVER_FILES} PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+                HOT)
+# A unit of their own, so that programs with the C++ client link without the libraries that these files need.
+set_source_files_properties(${TERRANE_SERVER_FILES} PROPERTIES UNITY_GROUP for_servers)
 
 # The commit that --version names. Apart from `common`, so that a commit relinks mains only.
 set(version_file ${CMAKE_BINARY_DIR}/generated/version.cc)

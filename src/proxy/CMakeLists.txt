@@ -1,2 +1,2 @@
 terrane_library(proxy DEPS document pipeline routing health access
-                HOT . global pipeline read route transaction write)
+                HOT_FOLDERS . global pipeline read route transaction write)

@@ -1,1 +1,1 @@
-terrane_library(raft DEPS common HOT ALL)
+terrane_library(raft DEPS common HOT)

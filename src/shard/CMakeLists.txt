@@ -1,2 +1,2 @@
 terrane_library(shard DEPS archive transfer replication health document pipeline planner routing
-                HOT . history jobs read state transaction write)
+                HOT_FOLDERS . history jobs read state transaction write)

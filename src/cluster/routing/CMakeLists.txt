@@ -1,1 +1,1 @@
-terrane_library(routing DEPS common document proto HOT ALL)
+terrane_library(routing DEPS common document proto HOT)

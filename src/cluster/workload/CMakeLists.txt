@@ -1,1 +1,1 @@
-terrane_library(workload DEPS document proto HOT ALL)
+terrane_library(workload DEPS document proto HOT)

@@ -1,2 +1,2 @@
-terrane_library(pipeline DEPS document HOT ALL)
+terrane_library(pipeline DEPS document HOT)
 terrane_inline_more(pipeline)

@@ -1,4 +1,4 @@
-terrane_library(text DEPS document HOT ALL)
+terrane_library(text DEPS document HOT)
 target_link_libraries(text PRIVATE PkgConfig::ICU_COMMON ${STEMMER_LIBRARY})
 
 # Snowball's stop words, from Debian's liblingua-stopwords-perl, and some frequent ones that it lacks.

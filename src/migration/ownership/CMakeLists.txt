@@ -1,1 +1,1 @@
-terrane_library(ownership DEPS rpc storage HOT ALL)
+terrane_library(ownership DEPS rpc storage HOT)

@@ -1,1 +1,1 @@
-terrane_library(transfer DEPS ownership HOT ALL)
+terrane_library(transfer DEPS ownership HOT)

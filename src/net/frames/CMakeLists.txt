@@ -1,1 +1,1 @@
-terrane_library(frames DEPS common proto OpenSSL::SSL HOT ALL)
+terrane_library(frames DEPS common proto OpenSSL::SSL HOT)

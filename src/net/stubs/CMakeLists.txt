@@ -1,2 +1,2 @@
 terrane_generate(generated stubs ${TERRANE_GENERATED} ${TERRANE_PROTOS})
-terrane_library(stubs DEPS proto gRPC::grpc++ SOURCES ${generated} HOT .)
+terrane_library(stubs DEPS proto gRPC::grpc++ SOURCES ${generated})

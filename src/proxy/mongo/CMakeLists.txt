@@ -1,3 +1,3 @@
 terrane_library(mongo DEPS proxy
-                HOT . protocol read session write)
+                HOT_FOLDERS . protocol read session write)
 target_link_libraries(mongo PRIVATE PkgConfig::SNAPPY PkgConfig::ZLIB PkgConfig::ZSTD)

@@ -1,2 +1,2 @@
-terrane_library(replication DEPS common raft proto rpc HOT ALL)
+terrane_library(replication DEPS common raft proto rpc HOT)
 target_compile_definitions(replication PRIVATE TERRANE_VERSION="${PROJECT_VERSION}")

@@ -1,2 +1,2 @@
-terrane_library(planner DEPS document storage HOT ALL)
+terrane_library(planner DEPS document storage HOT)
 terrane_inline_more(planner)
