@@ -5,11 +5,12 @@ its build, and none of Terrane's options to its own files.
 usage: fetched.py SOURCE
 """
 import json
-import shutil
 import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from repository import make_repository
 
 SOURCE = Path(sys.argv[1]).resolve()
 
@@ -28,22 +29,15 @@ target_link_libraries(client PRIVATE Terrane::client)
 """
 
 
-def run(*command: str | Path, cwd: Path | None = None) -> None:
+def run(*command: str | Path) -> None:
     print("+", *command, flush=True)
-    subprocess.run(command, check=True, cwd=cwd)
+    subprocess.run(command, check=True)
 
 
 with tempfile.TemporaryDirectory(prefix="terrane-fetched-") as directory:
     work = Path(directory)
-    repository, build = work / "repository", work / "build"
-    for folder in ("cmake", "proto", "src"):
-        shutil.copytree(SOURCE / folder, repository / folder)
-    shutil.copy(SOURCE / "CMakeLists.txt", repository)
-    run("git", "init", "--quiet", "--initial-branch", "main", repository)
-    run("git", "add", ".", cwd=repository)
-    run("git", "-c", "user.name=test", "-c", "user.email=test@localhost", "commit", "--quiet", "--message", "all", cwd=repository)
-
-    (work / "CMakeLists.txt").write_text(APPLICATION.format(url=repository.as_uri()))
+    build = work / "build"
+    (work / "CMakeLists.txt").write_text(APPLICATION.format(url=make_repository(SOURCE, work / "repository")))
     run("cmake", "-G", "Ninja", "-S", work, "-B", build, "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
     commands = {Path(entry["file"]): entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())}
 

@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """Installs Terrane into a temporary directory, and uses only what is there: the programs for a cluster, and the C++ client for
-two applications, which are built outside the repository.
+three applications, which are built outside the repository. With --fetch, these get the client through FetchContent instead.
 
-usage: installed.py SOURCE BUILD
+usage: installed.py SOURCE BUILD [--fetch]
 """
 import json
 import os
@@ -12,6 +12,8 @@ import subprocess
 import sys
 import tempfile
 from pathlib import Path
+
+from repository import make_repository
 
 SOURCE, BUILD = (Path(argument).resolve() for argument in sys.argv[1:3])
 
@@ -49,8 +51,9 @@ with tempfile.TemporaryDirectory(prefix="terrane-installed-") as directory:
     application = work / "application"
     shutil.copytree(SOURCE / "tests/packaging/application", application)
     (application / "orders.cc").write_text(program_of_the_manual())
-    run("cmake", "-G", "Ninja", "-S", application, "-B", work / "build", f"-DCMAKE_PREFIX_PATH={work}/usr")
-    run("cmake", "--build", work / "build")
+    client = f"-DTERRANE_URL={make_repository(SOURCE, work / 'repository')}" if "--fetch" in sys.argv else f"-DCMAKE_PREFIX_PATH={work}/usr"
+    run("cmake", "-G", "Ninja", "-S", application, "-B", work / "build", client)
+    run("cmake", "--build", work / "build", "--parallel", "2")
 
     terrane, cluster = work / "usr/bin/terrane", work / "cluster"
     try:
@@ -62,6 +65,7 @@ with tempfile.TemporaryDirectory(prefix="terrane-installed-") as directory:
         found = run(terrane, "find", "shop.orders", '{"_id": 1}', env=environment)
         assert json.loads(found) == {"_id": 1, "total": 12.5}
         assert '"v": 1} after 3 calls' in run(work / "build/counted", proxy, "shop.orders")
+        assert run(work / "build/with_stubs", proxy) == "2 2\n"
         assert len(run(work / "build/orders", env=environment).splitlines()) == 50
         assert run(terrane, "count", "shop.cpp", env=environment).split()[0] == "100"
     finally:

@@ -1,9 +1,16 @@
-# An application outside the repository, with the installed client. orders.cc is the program of docs/guide/clients.md.
+# An application outside the repository, with the installed client or with the one of TERRANE_URL.
+# orders.cc is the program of docs/guide/clients.md.
 cmake_minimum_required(VERSION 3.25)
 project(application LANGUAGES CXX)
-find_package(Terrane 0.1 REQUIRED)
+if(TERRANE_URL)
+  include(FetchContent)
+  FetchContent_Declare(terrane GIT_REPOSITORY ${TERRANE_URL} GIT_TAG main)
+  FetchContent_MakeAvailable(terrane)
+else()
+  find_package(Terrane 0.1 REQUIRED)
+endif()
 add_compile_options(-Wall -Wextra -Wpedantic -Werror)
-foreach(program orders counted)
+foreach(program orders counted with_stubs)
   add_executable(${program} ${program}.cc)
   target_link_libraries(${program} PRIVATE Terrane::client)
 endforeach()
