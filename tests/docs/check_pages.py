@@ -76,9 +76,9 @@ for path in sources():
     problems += [f"{name} names trap {trap}, which docs/internals/traps.md does not have"
                  for trap in set(re.findall(r"\btrap (T\d\d)\b", text)) - traps]
 
-architecture = (DOCS / "internals/architecture.md").read_text()
-problems += [f"docs/internals/architecture.md does not name the library src/{folder.name}"
-             for folder in sorted((SOURCE / "src").iterdir()) if folder.is_dir() and f"`{folder.name}`" not in architecture]
+code_map = (DOCS / "internals/code-map.md").read_text()
+libraries = sorted(path.parent.relative_to(SOURCE / "src") for path in (SOURCE / "src").glob("*/**/CMakeLists.txt"))
+problems += [f"docs/internals/code-map.md does not name the library src/{folder}" for folder in libraries if f"`{folder}`" not in code_map]
 
 dependencies = (DOCS / "internals/dependencies.md").read_text()
 for line in "".join(path.read_text() for path in (SOURCE / "packages").glob("*.txt")).splitlines():
