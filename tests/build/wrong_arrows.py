@@ -1,8 +1,6 @@
 #!/usr/bin/python3
 """Proves that the build refuses wrong arrows: each library is asked, with the include paths that its own sources get, to
-include a header of every other library and one of RocksDB. What docs/internals/architecture.md allows must be found, all else must
-fail."""
-import concurrent.futures
+find each header of src and one of RocksDB. What ARROWS allows must be found, all else must fail."""
 import glob
 import os
 import re
@@ -68,19 +66,10 @@ def reachable(library):
     return found
 
 
-def preprocess(library, *headers):
-    """None if the headers can be included, else what the compiler said."""
+def preprocess(library, text):
     with open(os.path.join(INCLUDES, library)) as file:
-        paths = [line for line in file.read().split("\n") if line]
-    command = [COMPILER, "-std=c++20", "-M", "-x", "c++", "-", "-o", os.devnull]
-    for path in paths:
-        command += ["-I", path]
-    run = subprocess.run(command, input="".join(f'#include "{header}"\n' for header in headers), capture_output=True, text=True)
-    return None if run.returncode == 0 else run.stderr
-
-
-# Where the smallest header is an inner one.
-PUBLIC = {"storage": "storage/digest.h"}
+        paths = [f"-I{line}" for line in file.read().split("\n") if line]
+    return subprocess.run([COMPILER, "-std=c++20", "-E", "-P", "-x", "c++", "-", *paths], input=text, capture_output=True, text=True)
 
 
 def folder_of(file):
@@ -96,12 +85,6 @@ for path in glob.glob("**/*.[hc]*", root_dir=f"{SOURCE}/src", recursive=True):
 FOLDERS = {os.path.basename(folder): folder for folder in FILES}
 
 
-def header_of(library):
-    """One with few includes, to be quick: a wrong arrow is found at the first line anyway."""
-    headers = [file for file in FILES[FOLDERS[library]] if file.endswith(".h")]
-    return PUBLIC.get(library) or min(headers, key=lambda header: os.path.getsize(f"{SOURCE}/src/{header}"))
-
-
 built = set(os.listdir(INCLUDES))
 # src/server has the mains, which may include everything.
 folders = FOLDERS.keys() - {"server"}
@@ -111,13 +94,6 @@ for library, others in ARROWS.items():
     for other in others:
         user, used = (FOLDERS[name].split("/")[0] for name in (library, other))
         assert ORDER.index(used) <= ORDER.index(user), f"{library} uses {other}, but src/{used} comes after src/{user}"
-cases = []  # library, header, allowed, what a refusal must say
-for library in sorted(built):
-    for other in sorted(ARROWS):
-        header = header_of(other)
-        if header and other != library:
-            cases.append((library, header, other in reachable(library), f"{header}: No such file"))
-    cases.append((library, "rocksdb/db.h", library == "storage", "only src/storage may include rocksdb/"))
 
 for pair in NEVER:
     assert pair[1] not in reachable(pair[0]), pair
@@ -128,22 +104,18 @@ for path in (path for files in FILES.values() for path in files):
     with open(f"{SOURCE}/src/{path}") as source:
         wrong += [f"src/{path} includes {header} by a relative path" for header in re.findall(r'^#include "(.*)"', source.read(), re.M)
                   if os.path.exists(os.path.join(SOURCE, "src", os.path.dirname(path), header))]
-with concurrent.futures.ThreadPoolExecutor(os.cpu_count()) as pool:
-    # The allowed headers of a library share most of their includes, so one run takes them all.
-    for library in sorted(built):
-        if error := preprocess(library, *(header for name, header, allowed, _ in cases if allowed and name == library)):
-            wrong.append(f"src/{library} can not include a header, but may:\n{error}")
-    forbidden = [case for case in cases if not case[2]]
-    for (library, header, _, said), error in zip(forbidden, pool.map(lambda case: preprocess(*case[:2]), forbidden)):
-        if error is None:
-            wrong.append(f"src/{library} can include {header}, but must not")
-        elif said not in error:
-            wrong.append(f"src/{library} with {header} fails for another reason:\n{error}")
+headers = {file: os.path.basename(folder) for folder, files in FILES.items() for file in files if file.endswith(".h")}
+questions = "".join(f'#if __has_include("{header}")\n{header}\n#endif\n' for header in headers)
+for library in sorted(built):
+    found = set(preprocess(library, questions).stdout.split())
+    allowed = {header for header, owner in headers.items() if owner in reachable(library)}
+    wrong += [f"{library} can include {header}, but must not" for header in sorted(found - allowed)]
+    wrong += [f"{library} can not include {header}, but may" for header in sorted(allowed - found)]
+    said = preprocess(library, '#include "rocksdb/version.h"').stderr
+    if ("only src/storage may include rocksdb/" in said) == (library == "storage"):
+        wrong.append(f"{library} with a header of RocksDB: {said or 'it compiles'}")
 
-refused = sum(not allowed for _, _, allowed, _ in cases)
-print(f"{len(cases)} includes tried, {refused} of them wrong arrows that must be refused, {len(built)} libraries")
-if ("proxy" in built) and not any(case[0] == "proxy" and case[1].startswith("shard/") and not case[2] for case in cases):
-    wrong.append("proxy -> shard was not tried")
+print(f"{len(built)} libraries have each tried {len(headers)} headers")
 for text in wrong:
     print("WRONG:", text)
 sys.exit(1 if wrong else 0)
