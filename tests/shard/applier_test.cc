@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 namespace {

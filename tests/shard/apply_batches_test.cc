@@ -5,7 +5,7 @@
 
 #include "common/base/byte_patch.h"
 #include "common/base/random.h"
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

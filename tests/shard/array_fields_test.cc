@@ -1,5 +1,5 @@
 // Which fields of an index have arrays.
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

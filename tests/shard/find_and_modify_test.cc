@@ -1,7 +1,7 @@
 // Changes that return their document, and several operations in one call.
 #include "net/rpc/status.h"
 #include "shard/jobs/retention.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 namespace {

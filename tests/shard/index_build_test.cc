@@ -4,7 +4,7 @@
 #include <atomic>
 #include <random>
 
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 #include "shard/jobs/index_audit.h"
 #include "support/await.h"
 

@@ -9,10 +9,10 @@
 #include <utility>
 #include <vector>
 
-#include "fake_log.h"
+#include "shard/fake_log.h"
 #include "shard/jobs/index_builder.h"
 #include "shard/read/copy_schema.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 

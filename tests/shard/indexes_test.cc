@@ -4,7 +4,7 @@
 #include <map>
 #include <random>
 
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

@@ -1,7 +1,7 @@
 // Requests at a shard whose leadership changes, with a log that says what the test wants.
-#include "fake_log.h"
 #include "net/rpc/status.h"
-#include "switch_fixture.h"
+#include "shard/fake_log.h"
+#include "shard/moves/switch_fixture.h"
 
 namespace terrane::shard {
 namespace {

@@ -2,7 +2,7 @@
 #include "document/update/update_request.h"
 #include "net/rpc/status.h"
 #include "shard/request_gate.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 #include "support/clocks.h"
 
 namespace terrane::shard {

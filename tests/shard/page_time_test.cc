@@ -2,7 +2,7 @@
 #include "shard/read/page_time.h"
 
 #include "document/pipeline/pipeline.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 #include "support/clocks.h"
 
 namespace terrane::shard {

@@ -1,9 +1,9 @@
 // A shard's side of transactions over several shards. The test plays the proxy and the other shards.
 #include <gmock/gmock.h>
 
-#include "indexes_fixture.h"
 #include "net/frames/methods.h"
 #include "net/rpc/transaction_errors.h"
+#include "shard/indexes_fixture.h"
 #include "shard/jobs/collection_drop.h"
 #include "shard/jobs/reshard_steps.h"
 #include "shard/jobs/retention.h"

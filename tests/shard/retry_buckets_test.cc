@@ -1,8 +1,8 @@
 // Retry records expire by the bucket, and digests stay exact.
 #include <gmock/gmock.h>
 
-#include "indexes_fixture.h"
 #include "migration/transfer/long_scan.h"
+#include "shard/indexes_fixture.h"
 #include "shard/jobs/retention.h"
 
 namespace terrane::shard {

@@ -1,6 +1,6 @@
 // Projections and $$NOW in reads of a shard.
 #include "net/rpc/status.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 namespace {

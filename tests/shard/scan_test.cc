@@ -1,7 +1,7 @@
 // Pages of a scan that cover several chunks, and scans on a thread that must not block.
 #include <gmock/gmock.h>
 
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 namespace {

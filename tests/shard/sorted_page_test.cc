@@ -7,7 +7,7 @@
 
 #include "document/filter.h"
 #include "document/sort_order.h"
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

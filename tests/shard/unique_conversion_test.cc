@@ -2,7 +2,7 @@
 #include <gmock/gmock.h>
 
 #include "document/extended_json.h"
-#include "indexes_fixture.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

@@ -3,8 +3,8 @@
 
 #include <gtest/gtest.h>
 
-#include "indexes_fixture.h"
 #include "net/rpc/status.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

@@ -1,8 +1,8 @@
 // A copy whose collection is closed to writes.
 #include <gtest/gtest.h>
 
-#include "indexes_fixture.h"
 #include "net/rpc/status.h"
+#include "shard/indexes_fixture.h"
 
 namespace terrane::shard {
 namespace {

@@ -1,8 +1,8 @@
 // One write and one read through a real shard, and everything that a write may be.
-#include "fake_log.h"
 #include "net/rpc/status.h"
+#include "shard/fake_log.h"
 #include "shard/request_gate.h"
-#include "shard_fixture.h"
+#include "shard/shard_fixture.h"
 
 namespace terrane::shard {
 namespace {

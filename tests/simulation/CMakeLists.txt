@@ -17,7 +17,7 @@ if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
 endif()
 
 # The simulation of the whole system: the same.
-file(GLOB sources CONFIGURE_DEPENDS system*.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS system*.cc)
 list(FILTER sources EXCLUDE REGEX "_(simulate|test)\\.cc$")
 terrane_test_library(system_simulation_support OPTIMIZED SOURCES ${sources}
                      DEPS raft_simulation_support support_storage shard metadata migration proxy support_faults)

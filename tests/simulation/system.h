@@ -8,14 +8,14 @@
 #include <string>
 #include <vector>
 
+#include "simulation/shard/system_shard.h"
 #include "simulation/system_ledger.h"
 #include "simulation/system_metadata.h"
 #include "simulation/system_operation.h"
 #include "simulation/system_proxy.h"
-#include "simulation/system_shard.h"
-#include "simulation/system_transactions.h"
-#include "simulation/system_unique.h"
 #include "simulation/system_world.h"
+#include "simulation/transactions/system_transactions.h"
+#include "simulation/transactions/system_unique.h"
 #include "support/memory_store.h"
 
 namespace terrane::simulation {

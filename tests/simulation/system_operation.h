@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/status/statusor.h"
-#include "simulation/system_serve.h"
+#include "simulation/shard/system_serve.h"
 #include "terrane/v1/common.pb.h"
 
 namespace terrane::simulation {

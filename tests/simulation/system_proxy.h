@@ -10,8 +10,8 @@
 
 #include "net/rpc/leader_tracker.h"
 #include "proxy/server/proxy_host.h"
+#include "simulation/shard/system_serve.h"
 #include "simulation/system_executor.h"
-#include "simulation/system_serve.h"
 
 namespace terrane::simulation {
 
