@@ -19,14 +19,14 @@
 namespace {
 
 // lock_samples.py has the same two structures.
-struct Mutex {
+struct MutexSamples {
   std::atomic<uintptr_t> address;
   std::atomic<int64_t> samples;
 };
 
 struct SharedPage {
   std::atomic<int64_t> samples;
-  std::array<Mutex, 4096> mutexes;
+  std::array<MutexSamples, 4096> mutexes;
 };
 
 struct Held {
@@ -42,7 +42,7 @@ void Sample(int) {
   for (size_t i = 0; i < held.count; ++i) {
     const auto address = reinterpret_cast<uintptr_t>(held.mutexes[i]);
     for (size_t step = 0; step < page->mutexes.size(); ++step) {
-      Mutex& slot = page->mutexes[(address / sizeof(pthread_mutex_t) + step) % page->mutexes.size()];
+      MutexSamples& slot = page->mutexes[(address / sizeof(pthread_mutex_t) + step) % page->mutexes.size()];
       if (uintptr_t other = 0; !slot.address.compare_exchange_strong(other, address) && other != address) continue;
       ++slot.samples;
       break;

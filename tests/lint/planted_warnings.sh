@@ -38,6 +38,29 @@ for language in cc h py sh; do
   echo "planted.$language: ${expected[$language]} was found"
 done
 
+# A copy of a replica's code must pass, and must fail without its first lock.
+replica=src/raft/replication/replica/replica.cc
+mkdir "$work/replica"
+copy=$work/replica/replica.cc
+cp .clang-tidy "$work/replica"
+sed "s|$PWD/$replica|$copy|" build/lint/compile_commands.json >"$work/replica/compile_commands.json"
+cp "$replica" "$copy"
+tests/lint/run.sh "$work/replica" "$copy"
+sed -i '0,/const MutexLock lock(mutex());/s///' "$copy"
+if output=$(tests/lint/run.sh "$work/replica" "$copy" 2>&1) || [[ $output != *'requires holding mutex'* ]]; then
+  echo "lint has not found the access without a lock: $output"
+  exit 1
+fi
+grep -m1 'requires holding mutex' <<<"$output"
+
+for declaration in 'std::mutex mutex_;' 'mutable Mutex mutex_;'; do
+  echo "$declaration" >"$work/unchecked.h"
+  if tests/lint/locks.py "$work/unchecked.h"; then
+    echo "lint has let '$declaration' escape the analysis"
+    exit 1
+  fi
+done
+
 # Three files that can share a translation unit. A wrapper counts the runs of clang-tidy.
 printf '#!/bin/sh\necho >>"%s"\nexec "%s" "$@"\n' "$work/runs" "$(command -v clang-tidy)" >"$work/clang-tidy"
 chmod +x "$work/clang-tidy"

@@ -2,15 +2,15 @@
 # ./dev lint: clang-tidy over C++, mypy and flake8 over Python, shellcheck over shell scripts.
 #   run.sh BUILD_DIRECTORY [--all | FILE...]
 # Without files: all that git knows, less tests/lint/exempt.txt. Without --all, clang-tidy then leaves out the units that have
-# passed with the same inputs (tests/lint/passed-hashes.txt).
+# passed with the same inputs (BUILD_DIRECTORY/passed.txt). A new checkout has no such record, so CI checks all.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 readonly BUILD=$1
 shift
 
-# ./dev lint builds the plugin.
-options=(--plugin "$PWD/build/lint/tests/lint/libown_code_plugin.so")
-(($#)) || options+=(--passed tests/lint/passed-hashes.txt)
+# ./dev lint builds these.
+options=(--plugin "$PWD/build/lint/tests/lint/libown_code_plugin.so" --precompiled "$PWD/build/lint/tests/lint/headers.pch")
+(($#)) || options+=(--passed "$BUILD/passed.txt")
 if (($#)) && [[ $1 != --all ]]; then
   files=("$@")
 else
@@ -52,6 +52,7 @@ if ((${#cpp[@]})); then
   done
   headers=$(IFS='|'; echo "${together[*]:-none}")
   tests/lint/tidy.py "${options[@]}" "$BUILD" "(^|/)($headers)\$" "${inputs[@]}" || failed=1
+  tests/lint/locks.py "${cpp[@]}" || failed=1
 fi
 if ((${#python[@]})); then
   flake8 --max-line-length 140 "${python[@]}" || failed=1

@@ -71,6 +71,17 @@ def plan(build: Path, files: list[Path]) -> list[Unit]:
     return sorted(units, key=lambda unit: -sum(file.stat().st_size for file in unit.files))
 
 
+def with_precompiled(unit: Unit, headers: str | None) -> Unit:
+    """clang refuses precompiled headers whose predefined macros differ, so the flags that define such macros go.
+
+    With C++20's modules, clang-tidy 14 would read all the precompiled headers once more.
+    """
+    if not headers or "-std=c++20" not in unit.command:
+        return unit
+    flags = [word for word in unit.command if not re.fullmatch(r"-O.|-fPI[CE]|-pthread", word)]
+    return replace(unit, command=(*flags, "-Xclang", "-fno-cxx-modules", "-include-pch", headers))
+
+
 def tidy(build: Path, options: list[str], file: Path) -> tuple[bool, str]:
     result = subprocess.run(["clang-tidy", "-p", str(build), "--quiet", *options, str(file)],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
@@ -101,10 +112,10 @@ def tidy_joined(options: list[str], unit: Unit) -> tuple[bool, str]:
 
 
 def check(build: Path, options: list[str], unit: Unit) -> bool:
-    if unit.files[0].suffix == ".h" and unit.command:
-        passed, output = tidy_as(unit, options, unit.files[0], "-xc++-header")
-    elif len(unit.files) == 1:
+    if not unit.command:
         passed, output = tidy(build, options, unit.files[0])
+    elif len(unit.files) == 1:
+        passed, output = tidy_as(unit, options, unit.files[0], *(["-xc++-header"] if unit.files[0].suffix == ".h" else []))
     else:
         passed, output = tidy_joined(options, unit)
         # The compiler may object only because the files were joined: two of them define the same name, for example.
@@ -126,6 +137,7 @@ def checks_in_use() -> str:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--plugin", help="own_code_plugin.cc, compiled")
+    parser.add_argument("--precompiled", help="headers of libraries, compiled for C++20")
     parser.add_argument("--passed", type=Path, help="skip the units of this record, and write it anew")
     parser.add_argument("build", type=Path)
     parser.add_argument("header_filter")
@@ -143,7 +155,7 @@ def main() -> int:
         if line in known:
             return line
         start = time.monotonic()
-        passed = check(given.build, options, unit)
+        passed = check(given.build, options, with_precompiled(unit, given.precompiled))
         others = f" and {len(unit.files) - 1} more" if unit.files[1:] else ""
         print(f"lint: {'checked' if passed else 'failed'} {unit.name}{others} in {time.monotonic() - start:.0f} s\n", end="", flush=True)
         return line if passed else ""

@@ -50,7 +50,8 @@ absl::Status PrintShards(const char* proxy) {
 }  // namespace
 
 int main(int count, char** arguments) {
-  const absl::Status status = count == 2 ? PrintShards(arguments[1]) : terrane::InvalidArgument("usage: with_stubs PROXY");
+  const absl::Status status =
+      count == 2 ? PrintShards(arguments[1]) : terrane::InvalidArgument("usage: with_stubs PROXY");
   if (!status.ok()) std::cerr << status << "\n";
   return status.ok() ? 0 : 1;
 }

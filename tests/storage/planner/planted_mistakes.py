@@ -20,7 +20,8 @@ def is_found(patch: Path, build: Path, cache: Path) -> bool:
     """Some seed must fail with the mistake, and pass without it."""
     with tempfile.TemporaryDirectory(prefix="terrane-planted-") as name:
         plant(patch, build, [PROGRAM], Path(name), cache)
-        seed = re.search(r"TERRANE_SEED=(\d+)", subprocess.run([f"{name}/planner_test", TEST], capture_output=True, errors="replace").stdout)
+        output = subprocess.run([f"{name}/planner_test", TEST], capture_output=True, errors="replace").stdout
+        seed = re.search(r"TERRANE_SEED=(\d+)", output)
     print(f"{patch.stem}: {line_after('mistake: ', patch.read_text())}: {seed[0] if seed else 'no seed'} fails", flush=True)
     if not seed:
         return False
