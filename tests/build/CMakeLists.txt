@@ -11,6 +11,7 @@ add_test(NAME build.PlantedMistakesFitTheCode COMMAND ${CMAKE_SOURCE_DIR}/tests/
 add_test(NAME build.SkippedTestsAreNamed COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/skipped_tests.sh)
 add_test(NAME build.OnlyChosenTestsAreBuilt COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selected_targets.sh)
 add_test(NAME build.OtherSystemsGetAdvice COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/other_system.sh)
+add_test(NAME build.EachTestHasItsTurn COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/turns_test.py ${CMAKE_BINARY_DIR})
 add_test(NAME build.CompilersFitTheMemory COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/compiler_jobs.sh)
 add_test(NAME build.Debian12HasAllPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_exist.sh 12 bookworm)
 add_test(NAME build.Debian13HasAllPackages COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/packages_exist.sh 13 trixie)

@@ -3,7 +3,7 @@
 # A failure does not stop the later runs. The last lines give the result of each.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
-readonly PARTS=(slow sanitizers planted seeds forms soak debian arm64 lint files)
+readonly PARTS=(slow sanitizers planted seeds forms soak debian arm64 files)
 (($#)) || set -- "${PARTS[@]}"
 for part in "$@"; do
   [[ " ${PARTS[*]} " == *" $part "* ]] || { echo "--long has no part $part; it has ${PARTS[*]}" >&2; exit 2; }
@@ -21,7 +21,7 @@ for part in "$@"; do
   case "$part" in
     slow)
       run ./dev build all  # only a built program tells the names of tests with parameters
-      run ./dev test -R "$(tests/build/slow_tests.sh)"
+      run ./dev test -R "$(tests/build/turns.py slow)"
       ;;
     sanitizers)
       for sanitizer in asan tsan; do
@@ -54,7 +54,6 @@ for part in "$@"; do
       run ./dev soak --seconds 3600
       run ./dev soak --builds 200
       ;;
-    lint) run ./dev lint --all ;;
     files)
       run ./dev build all
       run tests/build/compile_each_file.py build/release

@@ -1,0 +1,128 @@
+#!/usr/bin/python3 -B
+"""Chooses the slow tests that CI runs for a commit: those of its turn, and those of the subjects that have changed.
+
+slow_tests.txt lists the tests. A commit's turn follows from its number in the history, so ten successive commits run them all.
+"""
+import argparse
+import itertools
+import os
+import re
+import subprocess
+import sys
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from selection import listed
+
+ROOT = Path(__file__).resolve().parents[2]
+TURNS = 10
+# How many seconds of slow tests a commit's changes may add to its turn. Without a limit, a wide change would run for hours.
+SECONDS_FOR_CHANGES = 420
+# A new clone does not know which commits have arrived together. So all count that are at most this much older than the last.
+SECONDS_OF_A_PUSH = 4 * 3600
+
+
+@dataclass(frozen=True)
+class SlowTests:
+    """One line of the list."""
+    turn: int
+    seconds: int
+    pattern: str
+
+
+@dataclass
+class Subject:
+    paths: list[str]
+    tests: list[SlowTests] = field(default_factory=list)
+
+    def is_among(self, files: Iterable[str]) -> bool:
+        return any(file == path or file.startswith(f"{path}/") for file in files for path in self.paths)
+
+
+def parse(text: str) -> list[Subject]:
+    subjects: list[Subject] = []
+    for number, line in enumerate(text.splitlines(), 1):
+        if paths := re.fullmatch(r"after +(.+)", line):
+            if not subjects or subjects[-1].tests:
+                subjects.append(Subject([]))
+            subjects[-1].paths += paths[1].split()
+        elif (row := re.fullmatch(r" *(\d) +(\d+) +([^\s()|]+)", line)) and subjects:
+            subjects[-1].tests.append(SlowTests(int(row[1]), int(row[2]), row[3]))
+        elif line and not line.startswith("#"):
+            sys.exit(f"slow_tests.txt:{number}: expected `after PATH...`, or `TURN SECONDS PATTERN` without ( ) and |")
+    return subjects
+
+
+def choose(subjects: Sequence[Subject], turn: int, changed: Sequence[str], seconds: int) -> tuple[list[SlowTests], list[SlowTests]]:
+    """Returns the tests to run, and those of changed subjects that do not fit into the seconds.
+
+    The changed subjects get one test each, and then the next. A subject begins with the test whose own turn is farthest away.
+    """
+    chosen = [test for subject in subjects for test in subject.tests if test.turn == turn]
+    queues = [sorted((test for test in subject.tests if test.turn != turn), key=lambda test: (turn - test.turn) % TURNS)
+              for subject in subjects if subject.is_among(changed)]
+    waiting = []
+    for test in filter(None, itertools.chain(*itertools.zip_longest(*queues))):
+        if test.seconds <= seconds:
+            seconds -= test.seconds
+            chosen.append(test)
+        else:
+            waiting.append(test)
+    return chosen, waiting
+
+
+def git(*arguments: str) -> str:
+    return subprocess.run(["git", "-C", ROOT, *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+
+
+def turn_of(commit: str) -> int:
+    if git("rev-parse", "--is-shallow-repository") == "true":  # each of its commits could have the same number
+        return int(git("rev-parse", commit), 16) % TURNS
+    return int(git("rev-list", "--count", "--first-parent", commit)) % TURNS
+
+
+def changed_by(commit: str) -> list[str]:
+    """The changes of HEAD include those that are not committed."""
+    made = int(git("show", "--no-patch", "--format=%ct", commit))
+    base = os.environ.get("TERRANE_BASE") or git("rev-list", "-1", "--first-parent", f"--before=@{made - SECONDS_OF_A_PUSH}", commit)
+    if not base:
+        return git("ls-tree", "-r", "--name-only", commit).splitlines()
+    return git("diff", "--name-only", "--no-renames", base, *([] if commit == "HEAD" else [commit]), "--").splitlines()
+
+
+def expression(tests: Iterable[SlowTests]) -> str:
+    """For ctest, which allows only a few parentheses."""
+    return "|".join(f"^{test.pattern}$" for test in tests) or "^$"
+
+
+def left_out(subjects: Sequence[Subject], commit: str) -> str:
+    turn = turn_of(commit)
+    chosen, waiting = choose(subjects, turn, changed_by(commit), int(os.environ.get("TERRANE_CHANGE_SECONDS", SECONDS_FOR_CHANGES)))
+    of_turn = sum(test.turn == turn for test in chosen)
+    print(f"{commit} has turn {turn}: {of_turn} lines of slow_tests.txt run for the turn, and {len(chosen) - of_turn} for changes; "
+          f"{len(waiting)} more for changes wait for their own turn", file=sys.stderr)
+    return expression(test for subject in subjects for test in subject.tests if test not in chosen)
+
+
+def main() -> None:
+    parser = argparse.ArgumentParser(description=__doc__)
+    commands = parser.add_subparsers(dest="command", required=True)
+    commands.add_parser("slow", help="print an expression for ctest that matches all slow tests")
+    commands.add_parser("left-out", help="print an expression for the slow tests that HEAD does not run")
+    plan = commands.add_parser("plan", help="print each test that CI runs for each commit; the directory must be built")
+    plan.add_argument("build", type=Path)
+    plan.add_argument("commits", nargs="+")
+    given = parser.parse_args()
+    subjects = parse((ROOT / "tests/build/slow_tests.txt").read_text())
+    if given.command == "slow":
+        print(expression(test for subject in subjects for test in subject.tests))
+    elif given.command == "left-out":
+        print(left_out(subjects, "HEAD"))
+    else:
+        for commit in given.commits:
+            print(*(f"{commit} {test.name}" for test in listed(given.build, ["-E", left_out(subjects, commit)])), sep="\n")
+
+
+if __name__ == "__main__":
+    main()
