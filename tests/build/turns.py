@@ -9,7 +9,7 @@ import os
 import re
 import subprocess
 import sys
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
@@ -36,8 +36,9 @@ class Subject:
     paths: list[str]
     tests: list[SlowTests] = field(default_factory=list)
 
-    def is_among(self, files: Iterable[str]) -> bool:
-        return any(file == path or file.startswith(f"{path}/") for file in files for path in self.paths)
+    def closeness(self, file: str) -> int:
+        """The length of the longest path that has the file, or 0."""
+        return max((len(path) for path in self.paths if file == path or file.startswith(f"{path}/")), default=0)
 
 
 def parse(text: str) -> list[Subject]:
@@ -54,26 +55,43 @@ def parse(text: str) -> list[Subject]:
     return subjects
 
 
-def choose(subjects: Sequence[Subject], turn: int, changed: Sequence[str], seconds: int) -> tuple[list[SlowTests], list[SlowTests]]:
+def changed_subjects(subjects: Sequence[Subject], changes: Sequence[Sequence[str]]) -> Iterator[list[Subject]]:
+    """Yields groups of subjects, the most urgent first. For each change, the subjects that are closest to its files come first."""
+    left = list(subjects)
+    for files in changes:
+        closest = {file: max(subject.closeness(file) for subject in subjects) or 1 for file in files}
+        for least in (closest, dict.fromkeys(files, 1)):
+            group = [subject for subject in left if any(subject.closeness(file) >= least[file] for file in files)]
+            left = [subject for subject in left if subject not in group]
+            yield group
+
+
+def choose(subjects: Sequence[Subject], turn: int, changes: Sequence[Sequence[str]],
+           seconds: int) -> tuple[list[SlowTests], list[SlowTests]]:
     """Returns the tests to run, and those of changed subjects that do not fit into the seconds.
 
-    The changed subjects get one test each, and then the next. A subject begins with the test whose own turn is farthest away.
+    `changes` has the files of each change, the newest first. Equally urgent subjects get one test each, and then the next. A
+    subject begins with the test whose own turn is farthest away.
     """
     chosen = [test for subject in subjects for test in subject.tests if test.turn == turn]
-    queues = [sorted((test for test in subject.tests if test.turn != turn), key=lambda test: (turn - test.turn) % TURNS)
-              for subject in subjects if subject.is_among(changed)]
     waiting = []
-    for test in filter(None, itertools.chain(*itertools.zip_longest(*queues))):
-        if test.seconds <= seconds:
-            seconds -= test.seconds
-            chosen.append(test)
-        else:
-            waiting.append(test)
+    for group in changed_subjects(subjects, changes):
+        queues = [sorted((test for test in subject.tests if test.turn != turn), key=lambda test: (turn - test.turn) % TURNS)
+                  for subject in group]
+        for test in filter(None, itertools.chain(*itertools.zip_longest(*queues))):
+            if test.seconds <= seconds:
+                seconds -= test.seconds
+                chosen.append(test)
+            else:
+                waiting.append(test)
     return chosen, waiting
 
 
 def git(*arguments: str) -> str:
-    return subprocess.run(["git", "-C", ROOT, *arguments], check=True, stdout=subprocess.PIPE, text=True).stdout.strip()
+    done = subprocess.run(["git", "-C", ROOT, *arguments], capture_output=True, text=True, check=False)
+    if done.returncode:
+        sys.exit(f"the choice of slow tests needs the history of {ROOT}, but `git {' '.join(arguments)}` says: {done.stderr.strip()}")
+    return done.stdout.strip()
 
 
 def turn_of(commit: str) -> int:
@@ -82,13 +100,20 @@ def turn_of(commit: str) -> int:
     return int(git("rev-list", "--count", "--first-parent", commit)) % TURNS
 
 
-def changed_by(commit: str) -> list[str]:
-    """The changes of HEAD include those that are not committed."""
-    made = int(git("show", "--no-patch", "--format=%ct", commit))
-    base = os.environ.get("TERRANE_BASE") or git("rev-list", "-1", "--first-parent", f"--before=@{made - SECONDS_OF_A_PUSH}", commit)
-    if not base:
-        return git("ls-tree", "-r", "--name-only", commit).splitlines()
-    return git("diff", "--name-only", "--no-renames", base, *([] if commit == "HEAD" else [commit]), "--").splitlines()
+def changes_of(commit: str) -> list[list[str]]:
+    """The files of each recent commit, the newest first. For HEAD, the first change is what is not committed.
+
+    The oldest commit of a shallow clone has changed all files.
+    """
+    if base := os.environ.get("TERRANE_BASE"):
+        recent = [f"^{base}"]
+    else:
+        recent = [f"--since=@{int(git('show', '--no-patch', '--format=%ct', commit)) - SECONDS_OF_A_PUSH}"]
+    changes = [git("show", "--format=", "--name-only", "--no-renames", "--first-parent", one)
+               for one in git("rev-list", "--first-parent", commit, *recent, "--").split()]
+    if commit == "HEAD":
+        changes.insert(0, git("diff", "--name-only", "--no-renames", "HEAD") + " " + git("ls-files", "--others", "--exclude-standard"))
+    return [files.split() for files in changes]
 
 
 def expression(tests: Iterable[SlowTests]) -> str:
@@ -98,7 +123,7 @@ def expression(tests: Iterable[SlowTests]) -> str:
 
 def left_out(subjects: Sequence[Subject], commit: str) -> str:
     turn = turn_of(commit)
-    chosen, waiting = choose(subjects, turn, changed_by(commit), int(os.environ.get("TERRANE_CHANGE_SECONDS", SECONDS_FOR_CHANGES)))
+    chosen, waiting = choose(subjects, turn, changes_of(commit), int(os.environ.get("TERRANE_CHANGE_SECONDS") or SECONDS_FOR_CHANGES))
     of_turn = sum(test.turn == turn for test in chosen)
     print(f"{commit} has turn {turn}: {of_turn} lines of slow_tests.txt run for the turn, and {len(chosen) - of_turn} for changes; "
           f"{len(waiting)} more for changes wait for their own turn", file=sys.stderr)
@@ -110,6 +135,7 @@ def main() -> None:
     commands = parser.add_subparsers(dest="command", required=True)
     commands.add_parser("slow", help="print an expression for ctest that matches all slow tests")
     commands.add_parser("left-out", help="print an expression for the slow tests that HEAD does not run")
+    commands.add_parser("seconds", help="print the seconds of each turn")
     plan = commands.add_parser("plan", help="print each test that CI runs for each commit; the directory must be built")
     plan.add_argument("build", type=Path)
     plan.add_argument("commits", nargs="+")
@@ -119,6 +145,9 @@ def main() -> None:
         print(expression(test for subject in subjects for test in subject.tests))
     elif given.command == "left-out":
         print(left_out(subjects, "HEAD"))
+    elif given.command == "seconds":
+        for turn in range(TURNS):
+            print(f"turn {turn}: {sum(test.seconds for test in choose(subjects, turn, [], 0)[0])} s")
     else:
         for commit in given.commits:
             print(*(f"{commit} {test.name}" for test in listed(given.build, ["-E", left_out(subjects, commit)])), sep="\n")

@@ -19,7 +19,7 @@ after tests/a.py
 0 10 a0
 1 10 a1
 9 10 a9
-after src/b
+after src/b src/a/deep
 2 30 b2
 3 10 b3
 """)
@@ -31,15 +31,21 @@ def names(tests: list[turns.SlowTests]) -> str:
 
 class Choice(unittest.TestCase):
     def test_runs_only_the_turn_without_changes(self) -> None:
-        self.assertEqual(names(turns.choose(SUBJECTS, 2, ["src/ab/x.cc", "README.md"], 1000)[0]), "b2")
+        self.assertEqual(names(turns.choose(SUBJECTS, 2, [["src/ab/x.cc", "README.md"]], 1000)[0]), "b2")
 
     def test_adds_the_subjects_that_have_changed(self) -> None:
         for file in ("src/a/inner/x.cc", "tests/a.py"):
-            self.assertEqual(names(turns.choose(SUBJECTS, 2, [file], 1000)[0]), "b2 a1 a0 a9")
+            self.assertEqual(names(turns.choose(SUBJECTS, 2, [[file]], 1000)[0]), "b2 a1 a0 a9")
 
     def test_shares_the_seconds_among_the_subjects(self) -> None:
-        chosen, waiting = turns.choose(SUBJECTS, 0, ["src/a/x.cc", "src/b/x.cc"], 35)
+        chosen, waiting = turns.choose(SUBJECTS, 0, [["src/a/x.cc", "src/b/x.cc"]], 35)
         self.assertEqual((names(chosen), names(waiting)), ("a0 a9 b3 a1", "b2"))
+
+    def test_prefers_the_newest_change(self) -> None:
+        self.assertEqual(names(turns.choose(SUBJECTS, 5, [["src/b/x.cc"], ["src/a/x.cc"]], 40)[0]), "b3 b2")
+
+    def test_prefers_the_subject_that_is_closest_to_the_file(self) -> None:
+        self.assertEqual(names(turns.choose(SUBJECTS, 5, [["src/a/deep/x.cc"]], 50)[0]), "b3 b2 a1")
 
     def test_refuses_a_turn_that_never_comes(self) -> None:
         with self.assertRaisesRegex(SystemExit, "slow_tests.txt:2"):
@@ -68,10 +74,17 @@ class History(unittest.TestCase):
         for file, hour in (("edited", 0), ("old", 1), ("recent", 10), ("last", 11)):
             self.commit(file, hour)
         (self.root / "edited").write_text("again")
-        self.assertEqual(turns.changed_by("HEAD"), ["edited", "last", "recent"])
-        self.assertEqual(turns.changed_by("HEAD~1"), ["recent"])
+        (self.root / "new").touch()
+        self.assertEqual(turns.changes_of("HEAD"), [["edited", "new"], ["last"], ["recent"]])
+        self.assertEqual(turns.changes_of("HEAD~1"), [["recent"]])
         os.environ["TERRANE_BASE"] = "HEAD~3"
-        self.assertIn("old", turns.changed_by("HEAD"))
+        self.assertEqual(turns.changes_of("HEAD")[-1], ["old"])
+
+    def test_names_a_base_that_the_clone_lacks(self) -> None:
+        self.commit("file", 0)
+        os.environ["TERRANE_BASE"] = "elsewhere"
+        with self.assertRaisesRegex(SystemExit, "needs the history.*elsewhere"):
+            turns.changes_of("HEAD")
 
 
 class RealList(unittest.TestCase):
@@ -89,7 +102,7 @@ class RealList(unittest.TestCase):
                           if sum(test.seconds for test in subject.tests) > turns.SECONDS_FOR_CHANGES], [])
 
     def test_each_line_names_a_test(self) -> None:
-        every = self.names_without([])
+        every = self.names_without([]) | {"packaging.ArchiveMovesAChunkWithGlibc234"}  # Debian 13 lacks this test
         self.assertEqual([test.pattern for test in self.slow if not any(re.fullmatch(test.pattern, name) for name in every)], [])
 
     def test_ten_turns_run_each_test(self) -> None:
