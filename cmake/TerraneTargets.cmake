@@ -44,7 +44,7 @@ endfunction()
 # terrane_library(name DEPS targets... [SOURCES generated...] [HOT | HOT_FOLDERS folders...] [ROCKSDB])
 # Compiles the current folder, less mains/ and other libraries, into the library <name>. It is linked alone once, so that a
 # symbol of a library that it does not depend on fails the build.
-# HOT is explained in Units.cmake. HOT_FOLDERS makes only these subfolders hot; `.` stands for the files beside them.
+# HOT is explained in Units.cmake. HOT_FOLDERS makes only these subfolders hot, with theirs; `.` stands for the files beside them.
 function(terrane_library name)
   cmake_parse_arguments(ARG "ROCKSDB;HOT" "" "DEPS;SOURCES;HOT_FOLDERS" ${ARGN})
   terrane_own_entries(sources)
@@ -57,8 +57,11 @@ function(terrane_library name)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
   set(hot_sources)
   foreach(folder ${ARG_HOT_FOLDERS})
-    cmake_path(SET pattern NORMALIZE ${CMAKE_CURRENT_SOURCE_DIR}/${folder}/*.cc)
-    file(GLOB inner ${pattern})
+    if(folder STREQUAL ".")
+      file(GLOB inner *.cc)
+    else()
+      file(GLOB_RECURSE inner ${folder}/*.cc)
+    endif()
     if(NOT inner)
       message(FATAL_ERROR "${name} has no sources in its hot folder ${folder}")
     endif()
