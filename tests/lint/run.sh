@@ -14,7 +14,7 @@ options=(--plugin "$PWD/build/lint/tests/lint/libown_code_plugin.so" --precompil
 if (($#)) && [[ $1 != --all ]]; then
   files=("$@")
 else
-  mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.cc' '*.h' '*.py' '*.sh' |
+  mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.cc' '*.h' '*.py' '*.sh' dev .ci/run |
     grep -vxFf <(grep -v '^#' tests/lint/exempt.txt))
 fi
 
@@ -24,7 +24,7 @@ for file in "${files[@]}"; do
   case "$file" in
     *.cc | *.h) cpp+=("$file") ;;
     *.py) python+=("$file") ;;
-    *.sh) shell+=("$file") ;;
+    *.sh | dev | .ci/run) shell+=("$file") ;;
     *) echo "lint: $file is neither C++, Python nor a shell script" >&2; exit 2 ;;
   esac
 done
