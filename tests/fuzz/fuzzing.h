@@ -2,7 +2,7 @@
 //
 // TERRANE_FUZZ_SECONDS=n runs for n seconds with new seeds, TERRANE_SEED=n repeats one input. Without them the seeds are
 // always the same. Each test takes one kind of input, so several can run at the same time:
-//   TERRANE_FUZZ_SECONDS=1200 build/asan/tests/fuzz/fuzz_test --gtest_filter=FuzzTest.Filters
+//   TERRANE_FUZZ_SECONDS=1200 build/asan/tests/bin/fuzz_test --gtest_filter=FuzzTest.Filters
 //
 // The name of the input's seed is printed if the process crashes, a sanitizer ends it, an expectation fails, or an
 // input takes too much time or memory.
