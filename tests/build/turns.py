@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from selection import listed
+from selection import Test, listed
 
 ROOT = Path(__file__).resolve().parents[2]
 TURNS = 10
@@ -121,6 +121,11 @@ def expression(tests: Iterable[SlowTests]) -> str:
     return "|".join(f"^{test.pattern}$" for test in tests) or "^$"
 
 
+def all_but(build: Path, excluded: str) -> list[Test]:
+    """Chooses as ./dev does. Only beside -R does ctest bring back an excluded test that another one needs as its fixture."""
+    return listed(build, ["-R", ".", "-E", excluded])
+
+
 def left_out(subjects: Sequence[Subject], commit: str) -> str:
     turn = turn_of(commit)
     chosen, waiting = choose(subjects, turn, changes_of(commit), int(os.environ.get("TERRANE_CHANGE_SECONDS") or SECONDS_FOR_CHANGES))
@@ -150,7 +155,7 @@ def main() -> None:
             print(f"turn {turn}: {sum(test.seconds for test in choose(subjects, turn, [], 0)[0])} s")
     else:
         for commit in given.commits:
-            print(*(f"{commit} {test.name}" for test in listed(given.build, ["-E", left_out(subjects, commit)])), sep="\n")
+            print(*(f"{commit} {test.name}" for test in all_but(given.build, left_out(subjects, commit))), sep="\n")
 
 
 if __name__ == "__main__":

@@ -10,7 +10,6 @@ from pathlib import Path
 from unittest import mock
 
 import turns
-from selection import listed
 
 BUILD = Path(sys.argv.pop(1))
 SUBJECTS = turns.parse("""
@@ -92,7 +91,7 @@ class RealList(unittest.TestCase):
     slow = [test for subject in subjects for test in subject.tests]
 
     def names_without(self, tests: list[turns.SlowTests]) -> set[str]:
-        return {test.name for test in listed(BUILD, ["-E", turns.expression(tests)])}
+        return {test.name for test in turns.all_but(BUILD, turns.expression(tests))}
 
     def test_names_only_paths_that_exist(self) -> None:
         self.assertEqual([path for subject in self.subjects for path in subject.paths if not (turns.ROOT / path).exists()], [])
@@ -108,6 +107,10 @@ class RealList(unittest.TestCase):
     def test_ten_turns_run_each_test(self) -> None:
         run = [self.names_without([test for test in self.slow if test.turn != turn]) for turn in range(turns.TURNS)]
         self.assertEqual(set().union(*run), self.names_without([]))
+
+    def test_a_slow_test_brings_its_slow_fixture(self) -> None:
+        others = [test for test in self.slow if "MongoshShows" not in test.pattern]
+        self.assertIn("drivers.InstallsLockedPackages", self.names_without(others))
 
     def test_only_slow_tests_need_an_older_release(self) -> None:
         self.assertEqual(len([name for name in self.names_without(self.slow) if name.startswith("releases.")]), 1)
