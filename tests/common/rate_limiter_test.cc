@@ -11,7 +11,7 @@ namespace {
 
 using namespace std::chrono_literals;
 
-// The time goes on only while the sender waits.
+// The time advances only while the sender waits.
 TEST(RateLimiterTest, BoundsWhatASenderSendsThatWaitsBeforeItsBytes) {
   constexpr double kRate = 1'000'000;
   constexpr MonotonicTime kBegan = 1h;

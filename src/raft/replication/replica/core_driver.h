@@ -29,7 +29,7 @@ class CoreDriver : private ReplicaPart {
              ProposalQueue* proposals, ReadQueue* reads, const StateHealth* health, GroupView* view, Outbox* outbox,
              ApplyThread* apply, LogWriter* writer, LogLoader* loader);
 
-  // Gives new reads and proposals to the core, and passes its decisions on, in order. Whoever has called the core calls
+  // Gives new reads and proposals to the core, and passes its decisions on, in order. A thread that has called the core calls
   // this before it releases the mutex. Does nothing once the replica has halted.
   void DriveLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex());
   // Shows the state of the core to other threads. DriveLocked ends with this.
