@@ -26,7 +26,7 @@ foreach(folder common document net/frames net/stubs net/rpc client)
   list(FILTER sources EXCLUDE REGEX "/src/document/(pipeline|text|geo)/")
   list(REMOVE_ITEM sources ${TERRANE_SERVER_FILES})
   target_sources(terrane_client PRIVATE ${sources})
-  # Each subfolder is one compilation unit, as in Units.cmake.
+  # Each subfolder is one compilation unit.
   foreach(source ${sources})
     string(REGEX REPLACE ".*/([^/]+)/[^/]+$" "\\1" group ${source})
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})

@@ -4,6 +4,11 @@
 # each document.
 set(TERRANE_HOT_OPTIONS $<$<CONFIG:Release>:-O2>)
 
+# gcc collects its garbage first at 1.4 GB, which most units never reach. That saves a twentieth of its time.
+if(TERRANE_UNITS AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  add_compile_options(--param=ggc-min-heapsize=1200000 --param=ggc-min-expand=20)
+endif()
+
 # terrane_units(target [HOT])
 # Compiles the target's files of each folder as one unit. That takes a third of the time that single files would, and an edit
 # compiles only its own folder again. Names in unnamed namespaces must differ within a folder.
@@ -25,6 +30,21 @@ function(terrane_units target)
     cmake_path(GET source PARENT_PATH folder)
     cmake_path(GET folder FILENAME group)
     set_source_files_properties(${source} PROPERTIES UNITY_GROUP ${group})
+  endforeach()
+endfunction()
+
+# terrane_share_unit(folders...)
+# Compiles small subfolders of the current library together; `.` stands for the files beside them. Each unit parses its headers
+# and instantiates their templates anew, which takes about five seconds. Call it after terrane_library, with folders that are
+# all hot or all cold.
+function(terrane_share_unit)
+  string(MAKE_C_IDENTIFIER "${ARGN}" group)
+  foreach(folder ${ARGN})
+    file(GLOB sources ${folder}/*.cc)
+    if(NOT sources)
+      message(FATAL_ERROR "${CMAKE_CURRENT_SOURCE_DIR} has no sources in its folder ${folder}")
+    endif()
+    set_source_files_properties(${sources} PROPERTIES UNITY_GROUP ${group})
   endforeach()
 endfunction()
 

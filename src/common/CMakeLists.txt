@@ -1,5 +1,6 @@
 terrane_library(common DEPS absl::status absl::statusor absl::strings absl::str_format absl::time absl::flat_hash_map absl::synchronization spdlog::spdlog PkgConfig::XXHASH PkgConfig::TOMLPLUSPLUS Threads::Threads
                 HOT)
+terrane_share_unit(base limits runtime)
 # A unit of their own, so that programs with the C++ client link without the libraries that these files need.
 set_source_files_properties(${TERRANE_SERVER_FILES} PROPERTIES UNITY_GROUP for_servers)
 

@@ -1,3 +1,5 @@
 terrane_library(tools DEPS access backup cutover geo health importer local_cluster streams version)
 target_link_libraries(tools PRIVATE PkgConfig::ZLIB)
 terrane_program(terrane SOURCES mains/terrane.cc DEPS tools)
+terrane_share_unit(. commands/cluster commands/moves)
+terrane_share_unit(commands/collections commands/cutover commands/data)
