@@ -4,12 +4,14 @@
 set(TERRANE_BASIC_HEADERS
     <algorithm> <atomic> <chrono> <condition_variable> <deque> <filesystem> <fstream> <functional> <future> <map> <memory>
     <mutex> <optional> <set> <shared_mutex> <span> <sstream> <string> <thread> <unordered_map> <variant> <vector>
-    <absl/container/flat_hash_map.h> <absl/status/statusor.h> <absl/strings/str_format.h> <absl/strings/str_join.h>
-    <absl/strings/str_split.h>)
+    <absl/container/flat_hash_map.h> <absl/container/flat_hash_set.h> <absl/container/inlined_vector.h>
+    <absl/status/statusor.h> <absl/strings/str_format.h> <absl/strings/str_join.h> <absl/strings/str_split.h>
+    <absl/synchronization/mutex.h>)
 # The stubs of services are left out: each target would instantiate the templates of all of them.
 set(TERRANE_RPC_HEADERS
-    ${TERRANE_BASIC_HEADERS} <grpcpp/grpcpp.h> <terrane/v1/cluster.pb.h> <terrane/v1/documents.pb.h>
-    <terrane/v1/metadata.pb.h> <terrane/v1/shard.pb.h> <terrane/v1/shard_log.pb.h> <terrane/v1/transactions.pb.h>)
+    ${TERRANE_BASIC_HEADERS} <grpcpp/grpcpp.h> <terrane/v1/access.pb.h> <terrane/v1/changes.pb.h> <terrane/v1/cluster.pb.h>
+    <terrane/v1/documents.pb.h> <terrane/v1/metadata.pb.h> <terrane/v1/shard.pb.h> <terrane/v1/shard_log.pb.h>
+    <terrane/v1/transactions.pb.h> <terrane/v1/workload.pb.h>)
 
 # terrane_headers(name HEADERS headers... [DEPS targets...] [OPTIONS options...])
 # Precompiles headers for targets with the same options.
@@ -22,11 +24,11 @@ function(terrane_headers name)
   target_precompile_headers(${name} PRIVATE ${ARG_HEADERS})
 endfunction()
 
-# Sets `result` to whether the target depends on the library `rpc`, directly or not.
+# Sets `result` to whether the target depends on gRPC, directly or not.
 function(terrane_uses_rpc target result)
   set(waiting ${target})
   set(seen)
-  while(waiting AND NOT rpc IN_LIST waiting)
+  while(waiting AND NOT gRPC::grpc++ IN_LIST waiting)
     list(POP_FRONT waiting next)
     if(TARGET ${next} AND NOT next IN_LIST seen)
       list(APPEND seen ${next})
@@ -34,7 +36,7 @@ function(terrane_uses_rpc target result)
       list(APPEND waiting ${libraries})
     endif()
   endwhile()
-  if(rpc IN_LIST waiting)
+  if(gRPC::grpc++ IN_LIST waiting)
     set(${result} ON PARENT_SCOPE)
   else()
     set(${result} OFF PARENT_SCOPE)

@@ -13,16 +13,8 @@ foreach(stem common documents shard shard_log transactions)
                               SKIP_PRECOMPILE_HEADERS ON)
 endforeach()
 
-# gRPC's own stubs of the API. Only the installed client has them, for applications.
-terrane_generate(sources grpc_stubs ${TERRANE_GENERATED} ${TERRANE_CLIENT_PROTOS})
-add_library(grpc_stubs OBJECT ${sources})
-target_link_libraries(grpc_stubs PUBLIC proto gRPC::grpc++)
-terrane_units(grpc_stubs)
-
 set_target_properties(proto PROPERTIES OUTPUT_NAME terrane_proto)
-foreach(target proto grpc_stubs)
-  target_compile_options(${target} PRIVATE -w -g0)
-  if(TERRANE_SANITIZE MATCHES undefined)  # protoc's code would take half of the build
-    target_compile_options(${target} PRIVATE -fno-sanitize=undefined)
-  endif()
-endforeach()
+target_compile_options(proto PRIVATE -w -g0)
+if(TERRANE_SANITIZE MATCHES undefined)  # protoc's code would take half of the build
+  target_compile_options(proto PRIVATE -fno-sanitize=undefined)
+endif()

@@ -22,7 +22,7 @@ ARROWS = {
     "workload": ["document"],
     "routing": ["document"],
     "frames": ["common"],
-    "stubs": [],
+    "stubs": ["common"],
     "rpc": ["frames", "stubs"],
     "health": ["rpc"],
     "access": ["rpc", "pipeline", "workload"],
