@@ -38,6 +38,8 @@ for part in "$@"; do
       for folder in storage/planner tools/cutover compare; do
         run env "PATH=$PATH${TERRANE_MONGODB:+:$TERRANE_MONGODB}" "tests/$folder/planted_mistakes.py" build/release
       done
+      run ./dev compare --cliffs --cases 1  # installs MongoDB 7.0
+      run env "PATH=$PWD/build/mongodb-7.0.34/bin:$PATH" tests/compare/planted_cliffs.py build/release
       ;;
     seeds)
       run ./dev simulate --seeds 10000

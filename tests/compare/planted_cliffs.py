@@ -11,22 +11,16 @@ from pathlib import Path
 from values import parse
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
-from planting import ROOT, compiler_of, line_after, link_arguments  # noqa: E402
+from planting import line_after, plant  # noqa: E402
 
 HERE = Path(__file__).resolve().parent
 PATCHES = sorted(HERE.glob("planted/cliff_*.patch"))
-LIBRARY = Path("src/document")
 
 
 def plant_all(build: Path, directory: Path) -> None:
-    """Compiles the whole library as the build does. Without optimization, all its operators would be costly."""
-    shutil.copytree(ROOT / LIBRARY, directory / LIBRARY, ignore=shutil.ignore_patterns("*.h"))
-    subprocess.run(["git", "apply", *PATCHES], cwd=directory, check=True)
-    compiler, unit, planted = compiler_of(LIBRARY, build), directory / "planted.cc", directory / "planted.o"
-    unit.write_text("".join(f'#include "{file}"\n' for file in sorted((directory / LIBRARY).rglob("*.cc"))))
-    subprocess.run([*compiler, "-w", "-c", unit, "-o", planted], cwd=build, check=True)
-    subprocess.run([compiler[0], planted, *link_arguments("bin/terrane-node", build), "-Wl,--allow-multiple-definition", "-s",
-                    "-o", directory / "terrane-node"], cwd=build, check=True)
+    together = directory / "all.patch"
+    together.write_text("".join(patch.read_text() for patch in PATCHES))
+    plant(together, build, ["bin/terrane-node"], directory, cache=directory)
     shutil.copy(build / "bin/terrane", directory)
 
 

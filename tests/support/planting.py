@@ -14,6 +14,9 @@ from pathlib import Path
 from typing import NamedTuple
 
 ROOT = Path(__file__).resolve().parents[2]
+# The rest of a unit must not inline the correct code, which -fPIC forbids. With -fPIC, gcc also leaves out the precompiled
+# headers, on which it could crash with another -O.
+REPLACEABLE = ("-fPIC", "-O1")
 
 
 class Unit(NamedTuple):
@@ -52,7 +55,7 @@ def steps_of(program: str, build: Path) -> tuple[list[Unit], list[str]]:
 
 def compile_once(unit: Unit, source: Path, output: Path, build: Path, *flags: str) -> str:
     if not output.exists():
-        subprocess.run([*unit.compiler, "-O1", "-g0", "-w", *flags, "-c", source, "-o", output], cwd=build, check=True)
+        subprocess.run([*unit.compiler, "-g0", "-w", *flags, "-c", source, "-o", output], cwd=build, check=True)
     return str(output)
 
 
@@ -76,11 +79,10 @@ def plant(patch: Path, build: Path, programs: Iterable[str], directory: Path, ca
             name = unit.output.replace("/", "_")
             own = [file for file in files if unit.source == ROOT / file or unit.unites(ROOT / file)]
             patched += [compile_once(unit, directory / file, directory / f"{file}.o", build, *overlay) for file in own]
-            # The rest of a unit may have inlined the correct code. -fPIC forbids that.
             if headers and any(f"/{header}\n" in ninja_tool(build, "deps", unit.output) for header in headers):
-                others.append(compile_once(unit, unit.source, directory / name, build, "-fPIC", *overlay))
+                others.append(compile_once(unit, unit.source, directory / name, build, *REPLACEABLE, *overlay))
             elif own and unit.source.suffix == ".cxx":
-                others.append(compile_once(unit, unit.source, cache / name, build, "-fPIC"))
+                others.append(compile_once(unit, unit.source, cache / name, build, *REPLACEABLE))
             elif not own:
                 continue
             link = [argument for argument in link if argument != unit.output]

@@ -79,7 +79,7 @@ def build_with_mistakes(build: Path, folder: Path) -> Path:
                       'static bool IsPlanted(const std::string& name) { return name == getenv("TERRANE_PLANTED"); }\n'
                       + "".join(texts.values()))
     compiler = next(line for line in commands_of(build, "cutover") if re.search(r" -o src/tools/cutover/\S+\.o -c ", line))
-    subprocess.run([*shlex.split(compiler.split(" -MD ")[0]), "-O0", "-w", "-c", source, "-o", objects], cwd=build, check=True)
+    subprocess.run([*shlex.split(compiler.split(" -MD ")[0]), "-w", "-c", source, "-o", objects], cwd=build, check=True)
     link = commands_of(build, "terrane")[-1].replace("-o bin/terrane", f"{objects} -o {program}")
     subprocess.run(link.replace("src/tools/cutover/libterrane_cutover.a", ""), shell=True, cwd=build, check=True)
     (folder / "terrane-node").symlink_to(build / "bin" / "terrane-node")
