@@ -14,7 +14,7 @@ set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
 option(TERRANE_TESTS "Define the targets of the tests, which need GoogleTest" ON)
 option(TERRANE_WERROR "Treat warnings as errors; for development" OFF)
 option(TERRANE_COVERAGE "Instrument for gcov" OFF)
-option(TERRANE_UNITS "Compile each folder as one unit; OFF gives tools a command for each file" ON)
+option(TERRANE_UNITS "Compile whole folders at once; OFF gives tools a command for each file" ON)
 set(TERRANE_SANITIZE "" CACHE STRING "Value for -fsanitize=, empty for none")
 
 # Hot folders get -O2 (cmake/Units.cmake). -g1 keeps line numbers in backtraces and half of the link time.

@@ -1,4 +1,4 @@
-# The compiler parses the headers of libraries and of protoc once for many targets. No header of src/ is among them, so they
+# The compiler parses third-party headers and those of protoc once for many targets. No header of src/ is among them, so they
 # open no way around the arrows.
 
 set(TERRANE_BASIC_HEADERS

@@ -11,7 +11,7 @@ endif()
 
 # terrane_units(target [HOT])
 # Compiles the target's files of each folder as one unit. That takes a third of the time that single files would, and an edit
-# compiles only its own folder again. Names in unnamed namespaces must differ within a folder.
+# compiles only its own unit again. Names in unnamed namespaces must differ within a unit.
 function(terrane_units target)
   if(HOT IN_LIST ARGN)
     target_compile_options(${target} PRIVATE ${TERRANE_HOT_OPTIONS})
@@ -34,9 +34,9 @@ function(terrane_units target)
 endfunction()
 
 # terrane_share_unit(folders...)
-# Compiles small subfolders of the current library together; `.` stands for the files beside them. Each unit parses its headers
-# and instantiates their templates anew, which takes about five seconds. Call it after terrane_library, with folders that are
-# all hot or all cold.
+# Compiles subfolders of the current library as one unit; `.` stands for the files beside them. That saves about five seconds
+# for each, because a unit parses its headers and instantiates their templates anew. Call it after terrane_library, with
+# folders that are all hot or all cold.
 function(terrane_share_unit)
   string(MAKE_C_IDENTIFIER "${ARGN}" group)
   foreach(folder ${ARGN})

@@ -2,7 +2,7 @@ terrane_headers(rpc_headers HEADERS ${TERRANE_RPC_HEADERS} DEPS proto gRPC::grpc
 terrane_headers(hot_rpc_headers HEADERS ${TERRANE_RPC_HEADERS} DEPS proto gRPC::grpc++ OPTIONS ${TERRANE_HOT_OPTIONS})
 terrane_headers(hot_basic_headers HEADERS ${TERRANE_BASIC_HEADERS} OPTIONS ${TERRANE_HOT_OPTIONS} -pthread)
 
-# A folder may depend only on those in earlier lines (docs/internals/architecture.md).
+# A folder may depend only on those that stand before it (docs/internals/architecture.md).
 foreach(folder
         common
         document document/text document/geo document/pipeline
