@@ -346,6 +346,7 @@ TEST_F(PageTest, OnlyTheNextPageSearchesBeforeACommittedOneIsApplied) {
   Page& second = Send(first.response.resume());
   FakeLog::Proposal of_second = TakeNext();
   OnApplyThread(of_second.committed);
+  ASSERT_TRUE(second.answer.get_future().get().ok());
   EXPECT_EQ(first.response.modified() + second.response.modified(), 600);
 
   Page& other = Send("");
