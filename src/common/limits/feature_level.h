@@ -25,6 +25,7 @@
 //   level 18 further built-in roles and custom ones
 //   level 19 patches of large documents, in the log and the oplog; ordered inserts that commit together
 //   level 20 version 0.2.0 (docs/internals/data-layout.md lists what it adds)
+//   level 21 version 0.3.0 (likewise)
 //
 // To add an entry: raise kFeatureLevel once in each version that adds any, and give the entry its level in LevelOf() of
 // shard/state/entry_level.h or metadata/state/command_level.h. A new field of an old kind needs that as well, because
@@ -38,7 +39,7 @@
 
 namespace terrane {
 
-inline constexpr uint32_t kFeatureLevel = 20;
+inline constexpr uint32_t kFeatureLevel = 21;
 // Of programs that do not name a level.
 inline constexpr uint32_t kFirstFeatureLevel = 1;
 // From this level on, all replicas know what find-and-modify and bulk writes add to retry records.
@@ -65,6 +66,8 @@ inline constexpr uint32_t kPatchesLevel = 19;
 inline constexpr uint32_t kOrderedInsertsLevel = 19;
 // Everything that version 0.2.0 adds.
 inline constexpr uint32_t kVersion02Level = 20;
+// Everything that version 0.3.0 adds.
+inline constexpr uint32_t kVersion03Level = 21;
 
 // The first level with this format of index entries.
 inline uint32_t LevelOfIndexFormat(uint32_t format) {

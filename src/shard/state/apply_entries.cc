@@ -140,6 +140,8 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
     case v1::ShardEntry::kRaiseLevel:
       ApplyRaiseLevel(position, entry->raise_level(), result);
       break;
+    case v1::ShardEntry::kRefuseCommit:
+    case v1::ShardEntry::kFsyncLocks:
     case v1::ShardEntry::kIngestSegment:  // Apply() passes it to ApplyIngest
     case v1::ShardEntry::ENTRY_NOT_SET:
       return Internal("entry ", position.value(), " must be applied by Apply() itself");

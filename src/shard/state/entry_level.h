@@ -52,7 +52,6 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kBeginRangeRepair:
     case Entry::kComplete:
     case Entry::kOwnCopy:
-    case Entry::kDropCopy:
     case Entry::kRecertify:
     case Entry::kForgetMoves:
     case Entry::ENTRY_NOT_SET:
@@ -101,12 +100,18 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.set_indexes().has_options()) return kOptionsLevel;
       if (entry.set_indexes().at_once()) return kSortedIndexesLevel;
       return entry.set_indexes().has_write_gate() ? kWriteGateLevel : 3;
+    case Entry::kDropCopy:
+      return entry.drop_copy().retries_until_ms() != 0 ? kVersion03Level : kFirstFeatureLevel;
     case Entry::kExpireRetries:
+      if (entry.expire_retries().of_dropped()) return kVersion03Level;
       return entry.expire_retries().buckets().empty() ? kFirstFeatureLevel : kVersion02Level;
     case Entry::kImportBatch:
       return HasPatches(entry.import_batch()) ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kIngestSegment:
       return entry.ingest_segment().has_restored_after() ? kVersion02Level : kFirstFeatureLevel;
+    case Entry::kRefuseCommit:
+    case Entry::kFsyncLocks:
+      return kVersion03Level;
     case Entry::kKeepView:
       return kWayBackLevel;
     case Entry::kReshard:
