@@ -16,8 +16,9 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from machine_faults import Disk, Preload, preload_environment  # noqa: E402
 
 CLOCK_FILE = "jump"
+REPLICA_SET, MEMBERS = "soak", ["p3", "p4"]  # the other proxies pose as mongos
 PRELOAD_FILE = Path("faults")  # in the directory of each process
-NEED_NETWORK = {"partition", "one-way"}
+NEED_NETWORK = {"partition", "one-way", "no-metadata"}
 NEED_PRELOAD = {"slow-disk", "hanging-sync", "hanging-read", "wrong-clock"}
 DISK_BYTES = 32 << 30  # the image is sparse
 
@@ -31,8 +32,10 @@ class Cluster:
     def __init__(self, terrane: Path, directory: Path, replicas: int, faults: list[str], small: bool = False) -> None:
         """A small one has only what a move needs."""
         self.terrane, self.directory, self.replicas, self.faults = terrane, directory, replicas, faults
-        self.shards, self.metadata, self.proxies = (2, 1, 1) if small else (len(SHARDS), replicas, 2)
-        self.uri = self.namespaces = ""
+        self.shards, self.metadata, self.proxies = (2, 1, 1) if small else (len(SHARDS), replicas, 4)
+        self.namespaces = ""
+        self.routers: list[str] = []  # this list and the next: addresses for drivers
+        self.members: list[str] = []
         self.environment = dict(os.environ)
         self.preloads: dict[str, Preload] = {}
         self.disks: dict[str, Disk] = {}
@@ -41,11 +44,15 @@ class Cluster:
         try:
             started = self.ask("cluster", "start", "--shards", self.shards, "--replicas", self.replicas, "--metadata", self.metadata,
                                "--proxies", self.proxies, "--mongo", "--wait", "80s", *["--netns"] * bool(NEED_NETWORK & {*self.faults}))
-            self.uri, self.namespaces = started["mongo_uri"], started.get("namespaces", "")
+            self.namespaces = started.get("namespaces", "")
             if {"power", *NEED_PRELOAD} & {*self.faults}:
                 self.equip_replicas()
             if self.proxies > 1:
+                self.form_replica_set()
                 self.restart_shards_with([f"--test-clock-jump={CLOCK_FILE}"])
+            for process in self.processes():
+                if process["role"] == "proxy":
+                    (self.members if process["name"] in MEMBERS else self.routers).append(self.mongo_address(process))
         except BaseException:
             self.__exit__()
             raise
@@ -70,7 +77,17 @@ class Cluster:
                 (directory / "log").rename(self.directory / f"{name}.log")  # so that a power cut takes no lines
                 (directory / "log").symlink_to(f"../{name}.log")
                 self.disks[name] = Disk(directory, DISK_BYTES)
-        self.uri = self.ask("cluster", "start", "--mongo", "--wait", "80s")["mongo_uri"]
+        self.ask("cluster", "start", "--mongo", "--wait", "80s")
+
+    def form_replica_set(self) -> None:
+        """It takes effect at the next restart."""
+        for name in (process["name"] for process in self.processes() if process["role"] == "proxy"):
+            (self.directory / name / "proxy.toml").write_text(f'mongo-replica-set = "{REPLICA_SET}"\n' * (name in MEMBERS))
+        with (self.directory / "cluster").open("a") as file:
+            file.write("flag role=proxy --config=proxy.toml\n")
+
+    def mongo_address(self, proxy: Doc) -> str:
+        return (self.directory / str(proxy["name"]) / "mongo-endpoint").read_text().strip()
 
     def run(self, *words: object) -> subprocess.CompletedProcess[str]:
         texts = [json.dumps(word) if isinstance(word, dict) else str(word) for word in words]
@@ -95,7 +112,7 @@ class Cluster:
         """A command that runs another one in the network of this process."""
         return ["nsenter", f"--net=/var/run/netns/{self.namespaces.replace('*', process['name'])}"]
 
-    def connect(self, **options: Any) -> Any:
-        client: Any = MongoClient(self.uri, socketTimeoutMS=STUCK_SECONDS * 1000, tz_aware=True,
-                                  localThresholdMS=1000, heartbeatFrequencyMS=2000, **options)
+    def connect(self, proxies: str | list[str] | None = None, **options: Any) -> Any:
+        """With the driver's default settings, apart from a limit for requests that are stuck."""
+        client: Any = MongoClient(proxies or self.routers, socketTimeoutMS=STUCK_SECONDS * 1000, tz_aware=True, **options)
         return client.t

@@ -15,6 +15,7 @@ from random import Random
 
 from cluster import CLOCK_FILE
 from dataset import Doc, STUCK_SECONDS
+from excuses import ONLY_REPLICA
 from operations import Operator
 from run import Run
 
@@ -22,13 +23,13 @@ sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from machine_faults import (FOREVER_MS, HOUR, SAYS, STATUS_SECONDS, complaints, data_files, flipped_bit, frozen, log_files,  # noqa: E402
                             lost_calls)
 
-ALL, REPLICAS, SHARDS = ("shard", "metadata", "proxy"), ("shard", "metadata"), ("shard",)
+PROXIES, REPLICAS, SHARDS = ("proxy",), ("shard", "metadata"), ("shard",)
 # Each fault, and the roles of its victims.
-ROLES = {"kill": ALL, "partition": REPLICAS, "wipe": REPLICAS, "clock": SHARDS, "power": REPLICAS, "slow-disk": REPLICAS,
+ROLES = {"kill": REPLICAS, "partition": REPLICAS, "wipe": REPLICAS, "clock": SHARDS, "power": REPLICAS, "slow-disk": REPLICAS,
          "hanging-sync": REPLICAS, "hanging-read": SHARDS, "damaged-data": SHARDS, "damaged-log": REPLICAS, "frozen": REPLICAS,
-         "wrong-clock": REPLICAS, "one-way": REPLICAS}
+         "wrong-clock": REPLICAS, "one-way": REPLICAS, "kill-proxy": PROXIES, "step-down": PROXIES, "no-metadata": PROXIES}
 FAULTS = list(ROLES)
-NEED_PEERS = set(FAULTS) - {"kill", "partition", "clock", "power"}
+NEED_PEERS = set(FAULTS) - {"kill", "partition", "clock", "power", "kill-proxy", "step-down", "no-metadata"}
 
 
 class Faults:
@@ -45,12 +46,16 @@ class Faults:
         kinds = ["backup", *self.run.options.faults]
         self.turns = self.turns or random.sample(kinds, len(kinds))
         kind, processes = self.turns.pop(), self.operator.check_alive()
-        process = random.choice([one for one in processes if one["role"] in ROLES.get(kind, ALL)])
+        process = random.choice([one for one in processes if one["role"] in ROLES.get(kind, PROXIES)])
         if kind == "backup":
             self.run.expect(self.operator.do(kind, "backup", "create", self.operator.archive), "backup", "it failed; see the journal")
         elif kind == "clock":
             self.jump(process["name"], random.randint(-200, 200))  # change streams and backups allow 500 ms
-        elif kind in ("kill", "partition", "wipe", "power"):
+        elif kind == "step-down":
+            self.step_down()
+        elif kind == "no-metadata":
+            self.hide_metadata(process, processes, random.uniform(2, 15))
+        elif kind in ("kill", "kill-proxy", "partition", "wipe", "power"):
             self.interrupt(kind, process, random.uniform(0, 2))
         elif kind == "damaged-data":
             self.damage_data(process, random)
@@ -74,9 +79,24 @@ class Faults:
     def disturbing(self, kind: str, process: Doc) -> Iterator[None]:
         self.run.note(f"{kind} of {process['name']} begins")
         self.run.disturbed_until = float("inf")
-        yield
+        with self.run.fault(ONLY_REPLICA if self.run.options.replicas == 1 and process["role"] != "proxy" else kind):
+            yield
         self.run.disturbed_until = time.monotonic() + 2
         self.run.note(f"{kind} of {process['name']} is over")
+
+    def step_down(self) -> None:
+        with self.disturbing("step-down", {"name": "the primary", "role": "proxy"}), self.run.request("step down"):
+            self.run.db_of_set.client.admin.command("replSetStepDown", 1, force=True)
+            self.operator.accepted["step-down"] += 1
+
+    def hide_metadata(self, proxy: Doc, processes: list[Doc], seconds: float) -> None:
+        """The proxy still reaches its clients and the shards, while the others change names."""
+        metadata = [one["endpoint"] for one in processes if one["role"] == "metadata"]
+        self.run.cut_off = self.cluster.mongo_address(proxy)
+        with self.disturbing("no-metadata", proxy), lost_calls(self.cluster.on(proxy), metadata):
+            self.run.stop.wait(seconds)
+        self.run.cut_off = ""
+        self.operator.accepted["no-metadata"] += 1
 
     def interrupt(self, kind: str, process: Doc, seconds: float) -> None:
         name = process["name"]
@@ -138,7 +158,6 @@ class Faults:
             files = data_files(self.data_of(process))
             is_gone = self.flip(fault, random.choices(files, [file.stat().st_size for file in files])[0], random) if files else None
             self.operator.restart(process["name"])
-            self.run.disturbed_until = float("inf")
             if is_gone:
                 self.read_files("10s")
                 self.operator.accepted["damaged-data"] += self.within(10, is_gone)

@@ -9,7 +9,6 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass, field
-from operator import attrgetter
 from random import Random
 from typing import Any
 
@@ -43,16 +42,12 @@ class Lists:
     def fill(self) -> None:
         self.run.db.lists.insert_many([key_of(n) | {"values": [], "length": 0} for n in range(LISTS * self.rounds)])
 
-    def client(self, random: Random) -> Step:
-        db = self.run.connect()
+    def client(self, db: Any, random: Random) -> Step:
         return lambda: random.choice([self.alone, self.alone, self.in_transaction])(db, random)
 
     def relay(self, random: Random) -> Step:
         """Right after an append through one proxy, a transaction reads it through the other. Any shard may choose its time."""
-        def through(end: int) -> Any:
-            return self.run.connect(server_selector=lambda proxies: sorted(proxies, key=attrgetter("address"))[::end][:1])
-
-        proxies = [through(1), through(-1)]
+        proxies = list(self.run.through.values())
 
         def step() -> None:
             number, (here, there) = random.choice(self.present()), random.sample(proxies, 2)

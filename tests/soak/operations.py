@@ -79,7 +79,7 @@ class Operator:
         elif kind == "index":
             name, fields = random.choice([index for index in INDEXES if index[0] == name] or INDEXES)
             label = "_".join(fields)
-            if random.random() < 0.4 or not self.do("drop index", "index", "drop", f"t.{name}", label):
+            if random.random() < 0.4 or not self.drop_index(name, label):
                 self.do("build index", "index", "create", f"t.{name}", fields, "--name", label, "--background")
         elif kind == "reshard" and name in SHARDED:
             new = random.choice([k for k in (KEYS[:2] if name == "seats" else KEYS) if not entry or k != entry["key"]])
@@ -88,6 +88,10 @@ class Operator:
             missing = ["--allow-missing-key"] if name == "members" else []
             if not self.do(kind, "collection", "reshard", full, "--shard-key", new, "--chunks", 3, "--background", *missing):
                 self.run.reshardings[name] -= 1
+
+    def drop_index(self, name: str, label: str) -> bool:
+        with self.run.fault("drop of an index"):
+            return self.do("drop index", "index", "drop", f"t.{name}", label)
 
     def move_entries(self, random: Random) -> None:
         """Splits or moves a chunk of a global index."""
@@ -126,15 +130,13 @@ class Operator:
         shard = random.choice(SHARDS)
         if self.run.stop.wait(random.uniform(0, min(60, self.run.options.seconds / 4))):
             return
-        self.run.drains_until = float("inf")
-        self.do("drain", "shard", "drain", shard, "--unpin")
-        self.run.stop.wait(random.uniform(1, 15))
-        self.do("cancel drain", "shard", "drain", shard, "--cancel")
-        self.run.drains_until = time.monotonic()
+        with self.run.fault("drain"):
+            self.do("drain", "shard", "drain", shard, "--unpin")
+            self.run.stop.wait(random.uniform(1, 15))
+            self.do("cancel drain", "shard", "drain", shard, "--cancel")
 
     def restart(self, process: str) -> None:
         self.run.pids.append(self.cluster.ask("cluster", "restart", process)["pid"])
-        self.run.disturbed_until = time.monotonic() + 2
 
     def check_alive(self) -> list[Doc]:
         processes = self.cluster.processes()

@@ -1,5 +1,7 @@
 """Races for the values of global unique indexes, in a spread collection and in a sharded one."""
 import sys
+import time
+from contextlib import AbstractContextManager
 from pathlib import Path
 from random import Random
 
@@ -17,8 +19,12 @@ def any_id(random: Random) -> int:
 class Owners:
     def __init__(self, run: Run, name: str, spread: bool) -> None:
         self.run, self.collection = run, run.db[name]
-        self.race = Race(values=2000, most_documents=40, spread=spread, request=run.request,
-                         expect=lambda good, text: run.expect(good, "owners", f"{name}: {text}"))
+        self.race = Race(values=2000, most_documents=40, spread=spread, request=self.request,
+                         expect=lambda good, text: run.expect(good, "owners", f"{name}: {text}"), snapshots_may_end=False)
+
+    def request(self, name: str) -> AbstractContextManager[object]:
+        began = time.monotonic()
+        return self.run.request(name, lambda fault: fault == "resharding" and self.run.may_be_resharded(self.collection.name, began))
 
     def fill(self) -> None:
         cluster, name = self.run.cluster, self.collection.full_name

@@ -8,6 +8,7 @@ from random import Random
 from typing import Any
 
 from dataset import ACCOUNTS, BALANCE, Doc, Step, key_of
+from excuses import RESTARTS, SECONDS_TO_KEEP_VERSIONS
 from run import Run
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
@@ -15,8 +16,6 @@ from snapshot_reads import Snapshot  # noqa: E402
 
 INVOICES = 3
 MESSAGES = ["created", "paid", "shipped"]
-# A replica that has restarted keeps old versions again after this time.
-SECONDS_TO_KEEP_VERSIONS = 40
 
 
 class Invoices:
@@ -29,9 +28,7 @@ class Invoices:
     def fill(self) -> None:
         self.run.db.invoices.insert_many([key_of(number) for number in range(INVOICES)])
 
-    def worker(self, random: Random) -> Step:
-        db = self.run.connect()
-
+    def worker(self, db: Any, random: Random) -> Step:
         def work(session: Any) -> None:
             number, began = random.randrange(INVOICES), time.monotonic()
             db.invoices.update_one(key_of(number), {"$set": {"lock": uuid.uuid4().hex}}, session=session)
@@ -92,12 +89,12 @@ def report(run: Run, random: Random) -> None:
     began, snapshot = time.monotonic(), Snapshot(run.db.accounts)
     until = began + random.uniform(0, min(240, run.options.seconds / 4))
 
-    def excuse(text: str) -> bool:
-        """Old versions do not outlast their process, or a shard that leaves the cluster (transactions.md)."""
-        return "snapshot is no longer" in text and (began < max(run.disturbed_until + SECONDS_TO_KEEP_VERSIONS, run.drains_until)
-                                                    or run.may_be_resharded("accounts", began))
+    def has_met(fault: str) -> bool:
+        if fault == "resharding":
+            return run.may_be_resharded("accounts", began)
+        return run.has_lasted(fault, began - SECONDS_TO_KEEP_VERSIONS * (fault in RESTARTS))
 
-    with run.request("snapshot", excuse) as outcome:
+    with run.request("snapshot", has_met) as outcome:
         first = snapshot.find()
         run.expect(sum(one["balance"] for one in first) == ACCOUNTS * BALANCE, "snapshot", "it has a wrong sum")
         if run.plant("snapshot"):
@@ -105,7 +102,7 @@ def report(run: Run, random: Random) -> None:
             run.expect_same(Snapshot(run.db.accounts).find(), first, "snapshot", "a read has lost its time")
     while outcome.ok and time.monotonic() < until and not run.stop.wait(1):
         least = random.choice(first)["balance"]
-        with run.request("snapshot", excuse) as outcome:
+        with run.request("snapshot", has_met) as outcome:
             seen = snapshot.find({"balance": {"$gte": least}}, sort={"balance": random.choice([1, -1])})
             run.expect_same(seen, [one for one in first if one["balance"] >= least], "snapshot",
                             f"balances from {least} on, after {time.monotonic() - began:.0f} s")

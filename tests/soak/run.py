@@ -15,16 +15,13 @@ from typing import Any
 
 from pymongo.errors import PyMongoError
 
-from cluster import Cluster
+from cluster import REPLICA_SET, Cluster
 from dataset import STUCK_SECONDS, Step
+from excuses import LastCommand, code_of, excuses_for
 
-# A request, and a part of an error that the documentation announces for it.
-DOCUMENTED = [
-    ("cursor", "the index that this search read was dropped"),  # indexes.md
-]
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
           "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",
-          "status", "lists", "real time", "rows", "lock", "outbox", "snapshot", "owners"]
+          "status", "lists", "real time", "rows", "lock", "outbox", "snapshot", "owners", "names"]
 
 
 def difference(seen: Iterable[Any], right: Iterable[Any]) -> str:
@@ -46,7 +43,11 @@ class Run:
     def __init__(self, cluster: Cluster, options: argparse.Namespace) -> None:
         self.cluster, self.options = cluster, options
         self.clients: list[Any] = []
+        self.last_command = LastCommand()
         self.db, self.db_without_retries = self.connect(), self.connect(retryWrites=False)
+        self.db_of_set = self.connect(cluster.members, replicaSet=REPLICA_SET) if cluster.members else self.db
+        self.through = {proxy: self.connect(proxy) for proxy in cluster.routers}
+        self.cut_off = ""  # the proxy that is losing the metadata service
         self.began = time.monotonic()
         self.stop = threading.Event()
         self.lock = threading.Lock()
@@ -54,19 +55,34 @@ class Run:
         self.done: Counter[str] = Counter()
         self.excused: Counter[str] = Counter()
         self.unplanted = set(CHECKS if options.plant else [])
-        self.disturbed_until = 0.0
+        self.lasts_until: dict[str, float] = {}  # of each fault that has begun
+        self.disturbed_until = 0.0  # by any fault of a process
         self.reshardings: Counter[str] = Counter()
         self.resharded_until: dict[str, float] = {}
-        self.drains_until = 0.0
         self.pause = 0.1
         self.pids = [process["pid"] for process in cluster.processes()]
         self.ticks: dict[tuple[int, str], int] = {}
 
-    def connect(self, **options: Any) -> Any:
+    def connect(self, proxies: str | list[str] | None = None, **options: Any) -> Any:
         """The database, through a new client."""
-        db = self.cluster.connect(**options)
+        db = self.cluster.connect(proxies, event_listeners=[self.last_command], **options)
         self.clients.append(db.client)
         return db
+
+    def sound_proxy(self) -> Any:
+        """The database, through a proxy that has the metadata service."""
+        return next(db for proxy, db in self.through.items() if proxy != self.cut_off)
+
+    @contextmanager
+    def fault(self, name: str) -> Iterator[None]:
+        self.lasts_until[name] = float("inf")
+        try:
+            yield
+        finally:
+            self.lasts_until[name] = time.monotonic()
+
+    def has_lasted(self, fault: str, since: float) -> bool:
+        return since < self.lasts_until.get(fault, float("-inf"))
 
     def may_be_resharded(self, name: str, since: float) -> bool:
         return since < self.resharded_until.get(name, 0)
@@ -96,21 +112,27 @@ class Run:
             return due
 
     @contextmanager
-    def request(self, name: str, excuse: Callable[[str], bool] = lambda _: False) -> Iterator[Outcome]:
-        """Judges and swallows an error. A write that is not `ok` afterwards may have happened or not."""
+    def request(self, name: str, has_met: Callable[[str], bool] = lambda _: False) -> Iterator[Outcome]:
+        """Judges and swallows an error. A write that is not `ok` afterwards may have happened or not.
+
+        `has_met` knows further faults than those that have overlapped the request.
+        """
         began, outcome = time.monotonic(), Outcome()
+        self.last_command.is_repeatable = False
         try:
             yield outcome
             outcome.ok = True
             self.done[name] += 1
         except PyMongoError as error:
-            text = str(error).split(", full error")[0]
-            documented = excuse(text) or any(name.startswith(start) and part in text for start, part in DOCUMENTED)
-            if documented or began < self.disturbed_until:
-                self.excused["documented" if documented else "fault"] += 1
-                self.note(f"excused {name}: {text:.300}")
+            text = f"{name}: code {code_of(error)} after {time.monotonic() - began:.1f} s: {error!s:.600}"
+            for excuse in excuses_for(name, error, self.last_command.is_repeatable):
+                if self.has_lasted(excuse.fault, began - excuse.lingers) or has_met(excuse.fault):
+                    self.excused[f"{excuse.fault}: {excuse.code}"] += 1
+                    self.note(f"{excuse.fault} excuses {text:.300}")
+                    break
             else:
-                self.expect(False, "error", f"{name}: code {getattr(error, 'code', None)}: {text}")
+                faults = [fault for fault in list(self.lasts_until) if self.has_lasted(fault, began - 2)]
+                self.expect(False, "error", f"during {faults}, {text}")
         self.expect(time.monotonic() - began < STUCK_SECONDS, "stuck", name)
 
     def repeat(self, name: str, make: Callable[[Random], Step], slowness: float) -> threading.Thread:

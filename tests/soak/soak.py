@@ -1,8 +1,8 @@
 """Uses all features of Terrane at once, as a black box, and checks every answer.
 
 A seed repeats each thread's choices, not their order. The last line is the verdict. After a finding the directory stays, with
-the logs, and with the operator's steps in `journal`. An error of a request is a finding, unless the request ran into a fault,
-or the manual announces it.
+the logs, and with the operator's steps in `journal`. An error of a request is a finding, also during a fault,
+unless excuses.py names that fault and its code.
 """
 import argparse
 import shutil
@@ -28,6 +28,7 @@ from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS,
 from faults import FAULTS, NEED_PEERS, Faults
 from lists import Lists, Rows
 from members import Members, PreImages
+from names import Names
 from operations import Operator
 from owners import Owners
 from payments import Invoices, Outbox, report
@@ -97,7 +98,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
     with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster:
         run = Run(cluster, options)
         stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
-        counters = [Counters(run, group, run.db_without_retries if group == 1 else run.db) for group in range(GROUPS)]
+        counters = [Counters(run, group, db) for group, db in enumerate([run.db, run.db_without_retries, run.db, run.db_of_set])]
+        names = Names(run)
         renewed: set[int] = set()
         products, members, log = Products(run), Members(run), CappedLog(run)
         lists, rows, invoices, outbox = Lists(run), Rows(run), Invoices(run), Outbox(run)
@@ -117,7 +119,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             with run.request("planted"):
                 run.db.command("noSuchCommand")
         steps: list[tuple[Callable[[Random], None], float]] = [
-            (bank.transfer, 0.3), (bank.transfer, 0.3), (bank.audit, 1), (counters[0].step, 0.2), (counters[1].step, 0.2),
+            (partial(bank.transfer, run.db), 0.3), (partial(bank.transfer, run.db_of_set), 0.3), (bank.audit, 1),
+            (counters[0].step, 0.2), (counters[1].step, 0.2), (names.rotate, 10),
             (counters[2].step_by_key, 0.1), (counters[3].step_by_key, 0.1),
             (items.step, 1), (products.step, 2), (partial(read_slowly, run), 1), (partial(read_slowly, run), 1),
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
@@ -127,9 +130,11 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
-        threads += [run.repeat(f"appender {n}", lists.client, 0.3) for n in range(3)]
+        threads += [run.repeat(f"appender {n}", partial(lists.client, db), 0.3)
+                    for n, db in enumerate([run.connect(), run.connect(), run.db_of_set])]
+        threads += [run.repeat(f"writer {n}", partial(names.writer, proxy), 0.5) for n, proxy in enumerate(cluster.routers)]
         threads.append(run.repeat("relay", lists.relay, 0.1))
-        threads += [run.repeat(f"charger {n}", invoices.worker, 1) for n in range(2)]
+        threads += [run.repeat(f"charger {n}", partial(invoices.worker, db), 1) for n, db in enumerate([run.connect(), run.db_of_set])]
         threads += [run.repeat(f"owner {n}", owners.racer, 0.2) for n, owners in enumerate(raced * 3)]
         try:
             cores = run.pace()
@@ -146,6 +151,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         operator.finish()
         for owners in raced:
             owners.race.finish(owners.collection)
+        names.finish()
         stream.read_to_end()
         data, indexes = dump(run, run.db), indexes_of(run.db)
         bank.finish(data)
@@ -220,7 +226,7 @@ def main() -> int:
     if not (options.seconds > 0 and options.cores > 0):
         parser.error("--seconds and --cores must be greater than 0")
     if {"power", *NEED_NETWORK} & {*options.faults} and subprocess.run(["unshare", "--net", "true"], check=False).returncode != 0:
-        print("soak: Skipped\nthe faults partition, one-way and power need root; --faults chooses others")
+        print("soak: Skipped\nthe faults partition, one-way, no-metadata and power need root; --faults chooses others")
         return 77
     if "power" in options.faults:
         use_own_mounts()

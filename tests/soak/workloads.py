@@ -25,8 +25,8 @@ class Bank:
         self.committed: set[int] = set()
         self.unknown: set[int] = set()
 
-    def transfer(self, random: Random) -> None:
-        db, number = self.run.db, random.getrandbits(50)
+    def transfer(self, db: Any, random: Random) -> None:
+        number = random.getrandbits(50)
         source, target = random.sample(range(ACCOUNTS), 2)
         amount, regrets = random.randint(1, 9), random.random() < 0.1
 
@@ -247,15 +247,14 @@ def read_slowly(run: Run, random: Random) -> None:
     """Nobody writes `still`, so a cursor must return each document once, however long it takes."""
     kind = random.choice(["plain", "tags", "rank", "a", "_id", "pipeline"])
     direction, still, seen = random.choice([1, -1]), run.db.still, []
-    before, began = run.reshardings["still"], time.monotonic()
+    before = run.reshardings["still"]
     if run.plant("cursor"):
         still.delete_one(key_of(5))
 
-    def excuse(text: str) -> bool:
-        """The next resharding or a drain removes the old documents (resharding.md)."""
-        return "old order is no longer kept" in text and (run.reshardings["still"] > max(before, 1) or began < run.drains_until)
+    def has_met(fault: str) -> bool:
+        return fault == "second resharding" and run.reshardings["still"] > max(before, 1)
 
-    with run.request(f"cursor {kind}", excuse):
+    with run.request(f"cursor {kind}", has_met):
         cursor: Iterable[Doc]
         if kind == "pipeline":
             cursor = still.aggregate([{"$set": {"c": 1}}], batchSize=100)

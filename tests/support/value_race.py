@@ -64,6 +64,7 @@ class Race:
     spread: bool  # then reads see no half commit
     request: Callable[[str], AbstractContextManager[object]]  # judges and swallows errors
     expect: Callable[[object, str], None]
+    snapshots_may_end: bool = True  # otherwise `request` judges that error too
     guard: str = "number"  # the field whose index is ready
     history: History = field(default_factory=History)
     racers: list["Racer"] = field(default_factory=list)
@@ -89,7 +90,7 @@ class Race:
                 self._audit(collection, random)
                 self.audits["whole"] += 1
             except OperationFailure as error:
-                if error.code != SNAPSHOT_TOO_OLD:  # transactions.md has its causes
+                if error.code != SNAPSHOT_TOO_OLD or not self.snapshots_may_end:  # transactions.md has its causes
                     raise
                 self.audits["too old"] += 1
 
