@@ -1,6 +1,7 @@
 # What `cmake --install` installs. Packages.cmake makes Debian packages of it: one of each component.
 include(GNUInstallDirs)
 set(doc_dir ${CMAKE_INSTALL_DATAROOTDIR}/doc)
+set(legal_files ${CMAKE_SOURCE_DIR}/LICENSE ${CMAKE_SOURCE_DIR}/NOTICE)
 
 # Component `terrane`: the programs.
 set(programs terrane terrane-meta terrane-shard terrane-proxy)
@@ -17,7 +18,7 @@ add_custom_command(OUTPUT ${completion}
                    COMMENT "completion of commands in bash")
 install(FILES ${completion} DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/bash-completion/completions COMPONENT terrane)
 
-install(FILES ${CMAKE_SOURCE_DIR}/README.md ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${doc_dir}/terrane COMPONENT terrane)
+install(FILES ${CMAKE_SOURCE_DIR}/README.md ${legal_files} DESTINATION ${doc_dir}/terrane COMPONENT terrane)
 install(FILES compose.yaml grafana-dashboard.json kubernetes.yaml prometheus-alerts.yml
         DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/terrane COMPONENT terrane)
 install(SCRIPT install_services.cmake COMPONENT terrane)
@@ -52,7 +53,7 @@ install(DIRECTORY ${CMAKE_BINARY_DIR}/generated/terrane DESTINATION ${CMAKE_INST
         COMPONENT development FILES_MATCHING REGEX "/(${protos})(\\.grpc)?\\.pb\\.h$")
 install(DIRECTORY ${CMAKE_SOURCE_DIR}/proto/terrane DESTINATION ${CMAKE_INSTALL_DATAROOTDIR}/terrane/proto
         COMPONENT development FILES_MATCHING REGEX "/(${protos})\\.proto$")
-install(FILES ${CMAKE_SOURCE_DIR}/LICENSE DESTINATION ${doc_dir}/libterrane-dev COMPONENT development)
+install(FILES ${legal_files} DESTINATION ${doc_dir}/libterrane-dev COMPONENT development)
 
 # Everything that is installed.
 add_custom_target(installed ALL DEPENDS ${programs} installed_client ${completion})

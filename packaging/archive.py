@@ -70,7 +70,7 @@ def fill(build: Path, top: Path) -> None:
     changes = "libstdc++ takes arc4random from a library of Terrane; nothing else is changed." if is_changed else "They are unchanged."
     add_licenses(list(libraries.values()), changes, top / "licenses")
     print(f"archive: it needs glibc {needed_glibc([*top.glob('bin/*'), *top.glob('lib/**/*.so*')])} or newer")
-    for name in ("README.md", "CONTRIBUTING.md", "LICENSE"):
+    for name in ("README.md", "CONTRIBUTING.md", "LICENSE", "NOTICE"):
         shutil.copy(ROOT / name, top)
     shutil.copytree(ROOT / "docs", top / "docs")
 

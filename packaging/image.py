@@ -18,6 +18,9 @@ from typing import Any
 # Leaves out what no program reads.
 UNUSED = ("/usr/share/doc/*", "/usr/share/man/*", "/usr/share/locale/*", "/usr/share/info/*", "/usr/share/lintian/*",
           "/usr/lib/*/gconv/*")
+# The license asks for these in each copy. For dpkg, the last fitting option counts, and it needs their folder too.
+KEPT = ("/usr/share/doc/terrane", "/usr/share/doc/terrane/LICENSE", "/usr/share/doc/terrane/NOTICE")
+DPKG_OPTIONS = [f"path-exclude={pattern}" for pattern in UNUSED] + [f"path-include={path}" for path in KEPT]
 NAME = "terrane:latest"
 ENTRY_POINT = Path(__file__).resolve().with_name("terrane-entrypoint.sh")
 
@@ -32,7 +35,7 @@ def make_root(package: Path, root: Path) -> None:
     run("mmdebstrap", "--quiet", "--variant=essential", f"--include={package}",
         f"--hook-dir={hooks}/merged-usr",  # without it, Debian's package for this brings 60 MB of Perl
         f"--hook-dir={hooks}/file-mirror-automount",
-        *(f"--dpkgopt=path-exclude={pattern}" for pattern in UNUSED),
+        *(f"--dpkgopt={option}" for option in DPKG_OPTIONS),
         '--customize-hook=install -d "$1/data/db" && chmod 751 "$1/data" && chmod 750 "$1/data/db"',
         '--customize-hook=chroot "$1" chown -R terrane: /data',
         f"--customize-hook=copy-in {shlex.quote(str(ENTRY_POINT))} /usr/local/bin",

@@ -13,6 +13,8 @@ if(NOT TERRANE_SANITIZE AND NOT TERRANE_COVERAGE)
     set_tests_properties(packaging.ArchiveMovesAChunkWithGlibc234 PROPERTIES LABELS cluster SKIP_RETURN_CODE 77)
   endif()
 endif()
+add_test(NAME packaging.ImageKeepsLicenseAndNotice
+         COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/image_files.py ${CMAKE_SOURCE_DIR})
 add_test(NAME packaging.FetchContentAddsOnlyTheClient
          COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/fetched.py ${CMAKE_SOURCE_DIR})
 

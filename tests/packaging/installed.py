@@ -35,7 +35,8 @@ def program_of_the_manual() -> str:
 with tempfile.TemporaryDirectory(prefix="terrane-installed-") as directory:
     work = Path(directory)
     run("cmake", "--install", BUILD, "--prefix", "/usr", env=dict(os.environ, DESTDIR=str(work)))
-    for file in ("etc/terrane/terrane.toml", "usr/lib/systemd/system/terrane@.service", "usr/share/doc/terrane/LICENSE"):
+    for file in ("etc/terrane/terrane.toml", "usr/lib/systemd/system/terrane@.service",
+                 *(f"usr/share/doc/{package}/{name}" for package in ("terrane", "libterrane-dev") for name in ("LICENSE", "NOTICE"))):
         assert (work / file).is_file(), f"{file} is not installed"
     completion = run("bash", "-c", f". {work}/usr/share/bash-completion/completions/terrane && complete -p terrane")
     assert "_terrane" in completion

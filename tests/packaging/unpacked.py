@@ -46,3 +46,4 @@ with tempfile.TemporaryDirectory(prefix="terrane unpacked ") as directory:
                if top not in path.parents and not re.match(r"ld-|lib(c|m|dl|rt|pthread|resolv|gcc_s)\.so", path.name)]
     assert not foreign, f"these come from the system: {foreign}"
     assert (top / "licenses/libjemalloc2").is_file()
+    assert "s2geometry" in (top / "NOTICE").read_text()
