@@ -56,7 +56,8 @@ class Gathering final : public FindStream {
   size_t bytes_ = 0;
 };
 
-// Runs a statement, and runs it again if a resharding replaces its collection. Writes do that by themselves.
+// Runs a statement, and runs it again if its name has got another meaning, as after a resharding or a rename.
+// Writes do that by themselves.
 template <typename Fn>
 void RunWhereverItIs(StatementContext statement, std::string_view collection, Done done, Fn fn) {
   Done ended = [statement, collection, done = std::move(done), fn](absl::Status status) {
@@ -86,14 +87,37 @@ class EndingStream final : public FindStream {
   const Done done_;
 };
 
+// Runs the pipeline again if a view that it reads has changed.
+void RunWithoutCollection(const StatementContext& statement, const v1::AggregateRequest* request,
+                          const std::shared_ptr<FindStream>& stream) {
+  Done ended = [statement, request, stream](absl::Status status) {
+    IsCollectionReplaced(status) ? RunWithoutCollection(statement, request, stream) : stream->Finish(std::move(status));
+  };
+  RunAggregate(statement, *request, std::make_shared<EndingStream>(stream, std::move(ended)));
+}
+
+// Wraps the end of a write with a RetryId. If its collection is missing, an earlier attempt may have run in one that had the
+// name. So `run` gets a context without a collection.
+template <typename Run>
+Done OrAsBefore(const StatementEnvironment* environment, const Call& call, std::string_view collection, Done done,
+                Run run) {
+  return [=, &call, done = std::move(done)](const absl::Status& status) {
+    if (!absl::IsNotFound(status) || call.attachment() != nullptr) return done(status);
+    const StatementContext context{environment, nullptr, call.DeadlineOr(environment->default_deadline), &call};
+    if (!environment->calls->table->former_names().Has(collection, context.clock().Wall())) return done(status);
+    // The first error suggests similar names.
+    run(context, [status, done](const absl::Status& again) { done(absl::IsNotFound(again) ? status : again); });
+  };
+}
+
 }  // namespace
 
 template <typename Fn>
 void DocumentHandlers::Open(const Call& call, std::string_view collection, Done done, Fn fn) const {
   StatementContext statement{environment_, nullptr, call.DeadlineOr(environment_->default_deadline), &call};
   const MonotonicTime deadline = statement.deadline;
-  environment_->catalog->Open(
-      collection, deadline,
+  environment_->catalog->OpenFor(
+      &call, collection, deadline,
       [collection, fn = std::move(fn), statement = std::move(statement), done = std::move(done)](auto opened) mutable {
         if (const auto in = InTransaction::Of(*statement.caller)) {
           if (absl::Status other = in->transaction->NoteOpened(collection, opened); !other.ok()) return done(other);
@@ -106,15 +130,21 @@ void DocumentHandlers::Open(const Call& call, std::string_view collection, Done 
 
 template <typename Request, typename Response>
 void DocumentHandlers::WriteBy(const Call& call, const Request* request, Response* response, Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+  const auto run = [=](StatementContext statement, Done done) {
     WhenEnded(RunRequest(std::move(statement), *request, response), std::move(done));
-  });
+  };
+  if (request->has_retry() && environment_->calls->table->Get()->FindCollection(request->collection()) == nullptr)
+    done = OrAsBefore(environment_, call, request->collection(), std::move(done), run);
+  Open(call, request->collection(), std::move(done), run);
 }
 
 void DocumentHandlers::Write(const Call& call, const WriteList* list, WriteAnswer* answer, Done done) const {
-  Open(call, list->collection, std::move(done), [=](StatementContext statement, Done done) {
+  const auto run = [=](StatementContext statement, Done done) {
     WhenEnded(RunWriteList(std::move(statement), *list, answer), std::move(done));
-  });
+  };
+  if (list->retry && environment_->calls->table->Get()->FindCollection(list->collection) == nullptr)
+    done = OrAsBefore(environment_, call, list->collection, std::move(done), run);
+  Open(call, list->collection, std::move(done), run);
 }
 
 void DocumentHandlers::Find(const v1::FindRequest* request, std::shared_ptr<FindStream> stream) const {
@@ -131,12 +161,13 @@ void DocumentHandlers::Aggregate(const v1::AggregateRequest* request, std::share
   if (request->collection().ends_with(kWithoutCollection)) {
     const MonotonicTime deadline = call.DeadlineOr(environment_->default_deadline);
     const StatementContext statement{environment_, nullptr, deadline, &call};
-    return RunAggregate(statement, *request, stream);
+    return RunWithoutCollection(statement, request, stream);
   }
   Done refused = [stream](absl::Status status) { stream->Finish(std::move(status)); };
-  Open(
-      call, request->collection(), std::move(refused),
-      [request, stream](const StatementContext& statement, const Done&) { RunAggregate(statement, *request, stream); });
+  Open(call, request->collection(), std::move(refused),
+       [request, stream](const StatementContext& statement, Done done) {
+         RunAggregate(statement, *request, std::make_shared<EndingStream>(stream, std::move(done)));
+       });
 }
 
 void DocumentHandlers::Explain(const Call& call, const v1::ExplainRequest* request, v1::ExplainResponse* response,

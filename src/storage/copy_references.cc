@@ -10,7 +10,10 @@ CopyReferences::CopyReferences(std::shared_ptr<CopyReferenceTable> table, size_t
     : table_(std::move(table)), stripe_(stripe), copies_(copies.begin(), copies.end()) {}
 
 CopyReferences::CopyReferences(CopyReferences&& other) noexcept
-    : table_(std::move(other.table_)), stripe_(other.stripe_), copies_(std::move(other.copies_)) {
+    : table_(std::move(other.table_)),
+      stripe_(other.stripe_),
+      copies_(std::move(other.copies_)),
+      for_retries_(other.for_retries_) {
   other.copies_.clear();
 }
 
@@ -20,6 +23,7 @@ CopyReferences& CopyReferences::operator=(CopyReferences&& other) noexcept {
     table_ = std::move(other.table_);
     stripe_ = other.stripe_;
     copies_ = std::move(other.copies_);
+    for_retries_ = other.for_retries_;
     other.copies_.clear();
   }
   return *this;
@@ -33,6 +37,12 @@ void CopyReferences::Release() {
   if (table_ != nullptr && !copies_.empty()) table_->Release(stripe_, copies_);
   copies_.clear();
   table_.reset();
+}
+
+CopyReferences CopyReferences::ForRetries() {
+  CopyReferences references;
+  references.for_retries_ = true;
+  return references;
 }
 
 bool CopyReferences::Holds(CopyId copy) const {

@@ -38,10 +38,12 @@ class Deleter {
 
 // Deletes the keys of a tiny copy one by one, which needs no flush and leaves no range tombstone. Returns false, and
 // changes nothing, if there is more.
-absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, const std::string& end) {
+absl::StatusOr<bool> DeleteIfTiny(Database& database, const RawRange& range, const std::string& end,
+                                  bool keeps_retries) {
   constexpr uint32_t kMostKeys = 256;
   rocksdb::WriteBatch batch;
   for (const Family family : kCopyFamilies) {
+    if (keeps_retries && family == Family::kRetries) continue;
     const rocksdb::Range whole(range.min, end);
     uint64_t bytes = 0;  // also of deleted data
     if (!database.db()->GetApproximateSizes(database.handle(family), &whole, 1, &bytes).ok() ||
@@ -77,11 +79,12 @@ Janitor::~Janitor() {
   thread_.join();
 }
 
-void Janitor::Schedule(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) {
+void Janitor::Schedule(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done,
+                       bool keeps_retries) {
   if (!range) references_->Close(copy);
   {
     std::lock_guard lock(mutex_);
-    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_, Clock::System()->Now()});
+    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_, Clock::System()->Now(), keeps_retries});
   }
   changed_.notify_all();
 }
@@ -169,7 +172,8 @@ void Janitor::Remove(std::vector<Drop> drops) {
   for (const Drop& drop : drops) {
     if (drop.range) ranges.push_back(*drop.range);
   }
-  const Drop& first = drops.front();
+  Drop& first = drops.front();
+  first.keeps_retries = std::ranges::all_of(drops, [](const Drop& drop) { return drop.range || drop.keeps_retries; });
   const absl::Status status =
       first.range ? DropParts(*database_(), first.copy, std::move(ranges)) : DropWhole(*database_(), first);
   if (Interrupted()) return;
@@ -235,13 +239,14 @@ absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   const CopyId copy = drop.copy;
   RawRange range = CopyRange(copy);
   std::string end = range.max.value_or(std::string(64, '\xff'));
-  TERRANE_ASSIGN_OR_RETURN(const bool deleted, DeleteIfTiny(database, range, end));
+  TERRANE_ASSIGN_OR_RETURN(const bool deleted, DeleteIfTiny(database, range, end, drop.keeps_retries));
   if (deleted) return absl::OkStatus();
   // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
   // allows this.
   TERRANE_RETURN_IF_ERROR(FlushFor(database, drop));
   rocksdb::WriteBatch rest;
   for (Family family : kCopyFamilies) {
+    if (drop.keeps_retries && family == Family::kRetries) continue;
     TERRANE_RETURN_IF_ERROR(database.DropFiles(family, range.min, end));
     // Delete the remaining keys: those in memtables, at level 0, or in files that contain other copies too.
     RangeIterator left(database, family, range);

@@ -36,7 +36,9 @@ class Janitor {
           Pace pace);
   ~Janitor();
 
-  void Schedule(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done);
+  // `keeps_retries`: only for a whole copy.
+  void Schedule(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done,
+                bool keeps_retries = false);
   // Checks again whether something can be removed.
   void Wake();
   // Forgets all waiting drops, and ends a running one soon. Returns when none is running.
@@ -50,6 +52,7 @@ class Janitor {
     std::function<void(absl::Status)> done;
     uint64_t number = 0;
     MonotonicTime scheduled{0};
+    bool keeps_retries = false;
     std::optional<MonotonicTime> patience =
         std::nullopt;  // how long it waits for the next part; nullopt: not known yet
   };

@@ -106,7 +106,7 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
 
   absl::StatusOr<std::optional<std::string>> GetRetry(CopyId copy, std::string_view shard_key, std::string_view id,
                                                       std::string_view session, int64_t statement) const override {
-    Check(copy);
+    CheckRetries(copy);
     return database_->Get(Family::kRetries, RetryKey(copy, shard_key, id, session, statement), snapshot_, reach_);
   }
 
@@ -161,13 +161,13 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
   }
 
   std::unique_ptr<RetryCursor> Retries(CopyId copy, const KeyRange& range) const override {
-    Check(copy);
+    CheckRetries(copy);
     return MakeRetryCursor(Iterate(Family::kRetries, RetryRange(copy, range), false), shared_from_this());
   }
 
   std::unique_ptr<RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
                                          const KeyRange& range) const override {
-    Check(copy);
+    CheckRetries(copy);
     return MakeStatementCursor(session,
                                Iterate(Family::kRetries, RetrySecondRange(copy, session, statement, range), false),
                                shared_from_this());
@@ -213,6 +213,9 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
 
  private:
   void Check(CopyId copy) const { Require(references_.Holds(copy), "a copy is read without a reference"); }
+  void CheckRetries(CopyId copy) const {
+    Require(references_.MayReadRetries(copy), "a copy is read without a reference");
+  }
 
   std::unique_ptr<RangeIterator> Iterate(Family family, RawRange range, bool for_scan, bool backward = false) const {
     Require(snapshot_ != nullptr, "a view for one read opens a cursor");

@@ -33,7 +33,11 @@ class CopyReferences {
   CopyReferences& operator=(CopyReferences&& other) noexcept;
   ~CopyReferences();
 
+  // Holds no copy, but lets a view read the retry records of any. Those of a copy that is dropped meanwhile may be missing.
+  static CopyReferences ForRetries();
+
   bool Holds(CopyId copy) const;
+  bool MayReadRetries(CopyId copy) const { return for_retries_ || Holds(copy); }
 
  private:
   friend class CopyReferenceTable;
@@ -43,6 +47,7 @@ class CopyReferences {
   std::shared_ptr<CopyReferenceTable> table_;
   size_t stripe_ = 0;
   std::vector<CopyId> copies_;
+  bool for_retries_ = false;
 };
 
 // Cursors. Each keeps its ReadView alive and is used by one thread at a time. The strings that it returns are valid

@@ -467,6 +467,7 @@ void MemoryStore::RunJanitor() {
     const KeyRange range = drop.range.value_or(KeyRange());
     for (auto [family, raw] : {std::pair(MemoryFamily::kDocuments, DocumentRange(drop.copy, range)),
                                std::pair(MemoryFamily::kRetries, RetryRange(drop.copy, range))}) {
+      if (drop.keeps_retries && family == MemoryFamily::kRetries) continue;
       for (Walk walk(current_->families[static_cast<size_t>(family)], raw); walk.Valid(); walk.Next()) {
         step.changes.push_back({family, walk.key(), std::nullopt});
       }
@@ -551,6 +552,11 @@ void MemoryStore::RemoveSegmentFiles(CopyId copy) {
 void MemoryStore::ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) {
   if (!range) references_->Close(copy);
   drops_.push_back({copy, std::move(range), std::move(done)});
+}
+
+void MemoryStore::ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) {
+  ScheduleDrop(copy, std::nullopt, std::move(done));
+  drops_.back().keeps_retries = true;
 }
 
 absl::Status MemoryStore::TrimOplog(Position position) {

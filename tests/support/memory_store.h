@@ -101,6 +101,7 @@ class MemoryStore : public Store {
   absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() override { return std::make_unique<MemoryScratch>(); }
   std::filesystem::path SegmentPath(std::string_view name) const override { return std::filesystem::path(name); }
   void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) override;
+  void ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) override;
   absl::Status TrimOplog(Position position) override;
   Position FirstOplogPosition() const override { return current_->first_oplog; }
   absl::StatusOr<DiskUsage> Disk() const override { return DiskUsage(); }
@@ -123,6 +124,7 @@ class MemoryStore : public Store {
     CopyId copy;
     std::optional<KeyRange> range;
     std::function<void(absl::Status)> done;
+    bool keeps_retries = false;
   };
 
   void Do(Step step);

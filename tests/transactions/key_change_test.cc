@@ -107,6 +107,27 @@ TEST_F(KeyChangeTest, MovesALargeDocumentThatAFindAndModifyHasReturned) {
   EXPECT_EQ(first_->Update("t.c", filter, KeyTo("x")).status(), absl::OkStatus());
 }
 
+TEST_F(KeyChangeTest, RepeatsALargeAnswerThatHasStayedUnderAnEarlierKey) {
+  const std::string id = Bson(R"({"_id": 1})");
+  const std::string grow =
+      document::Builder().Append("$set", document::Builder().Append("text", std::string(2 << 20, 'x'))).Finish();
+  const auto write = [&] {
+    return first_->FindAndModify("t.c", id, {.document = grow}, {.return_new = true, .call = WithId(1)});
+  };
+  ASSERT_TRUE(second_->Update("t.c", Bson(R"({"k": "a"})"), KeyTo("y")).ok());
+  const std::optional<std::string> answer = write().value().document;
+  int64_t number = 1;
+  for (const auto& [from, to] : {std::pair("y", "b"), std::pair("b", "c"), std::pair("c", "y")}) {
+    ASSERT_TRUE(second_->Update("t.c", Bson(StrCat(R"({"k": ")", from, R"("})")), KeyTo(to)).ok());
+    const auto again = write();
+    ASSERT_EQ(again.status(), absl::OkStatus()) << to;
+    EXPECT_TRUE(again->document == answer) << to;
+    const std::string increment = Bson(R"({"$inc": {"new": 1}})");
+    EXPECT_EQ(first_->Update("t.c", id, increment, {.call = WithId(++number)}).value().modified, 1);
+  }
+  EXPECT_EQ(first_->Count("t.c", Bson(R"({"new": 3})")).value(), 1);
+}
+
 TEST_F(KeyChangeTest, KeepsTheDocumentWhenItCannotMove) {
   Run({"insert", "t.c", R"({"_id": 1, "k": "x"})"});
   const std::string before = Stored();

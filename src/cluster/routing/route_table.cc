@@ -4,6 +4,7 @@ namespace terrane::routing {
 
 bool RouteTable::Apply(const v1::WatchEvent& event) {
   std::lock_guard lock(writing_);
+  former_names_.Add(event);
   return Publish(Get()->With(event));
 }
 

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "cluster/routing/chunk_map.h"
+#include "cluster/routing/former_names.h"
 
 namespace terrane::routing {
 
@@ -19,6 +20,9 @@ class RouteTable {
 
   // Does not wait for a change that is being applied. Never null.
   std::shared_ptr<const ChunkMap> Get() const { return map_.load(std::memory_order_acquire); }
+
+  // At least as new as the map.
+  FormerNames& former_names() const { return former_names_; }
 
   // Both return whether something has changed. By then the new map is published and the listeners have been called.
   bool Apply(const v1::WatchEvent& event);
@@ -31,6 +35,7 @@ class RouteTable {
  private:
   bool Publish(std::shared_ptr<const ChunkMap> next);
 
+  mutable FormerNames former_names_;
   std::mutex writing_;
   std::vector<std::function<void(const std::shared_ptr<const ChunkMap>&)>> listeners_;
   std::atomic<std::shared_ptr<const ChunkMap>> map_;

@@ -29,9 +29,11 @@ class EventParts {
     part->set_snapshot(event_->snapshot());
     part->set_feature_level(event_->feature_level());
     part->set_compatibility(event_->compatibility());
+    part->set_cluster(event_->cluster());
     part->set_certificates(event_->certificates());
     *part->mutable_collections() = event_->collections();
     *part->mutable_dropped_collections() = event_->dropped_collections();
+    *part->mutable_former_names() = event_->former_names();
     *part->mutable_shards() = event_->shards();
     *part->mutable_removed_shards() = event_->removed_shards();
     *part->mutable_metadata() = event_->metadata();

@@ -354,6 +354,12 @@ EntryResult Ownership::ApplyDropEmpty(const v1::DropEmptyCopy& entry, Position p
   return ApplyDropCopy(drop, position);
 }
 
+// Its range is empty, which tells it from the drops of the copy's chunks.
+void Ownership::DropRecordsOf(CopyId copy) {
+  dropping_.emplace_back().set_copy_id(copy.value());
+  structure_changed_ = true;
+}
+
 void Ownership::ForgetDropping(CopyId copy, const KeyRange& range) {
   const size_t removed = std::erase_if(dropping_, [&](const v1::DropCopy& dropping) {
     return CopyId(dropping.copy_id()) == copy && FromProto(dropping.range()) == range;

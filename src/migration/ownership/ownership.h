@@ -267,6 +267,8 @@ class Ownership {
   const std::vector<terrane::v1::DropCopy>& dropping() const { return dropping_; }
   // Call this after removing the data. Each replica does that on its own, without a log entry.
   void ForgetDropping(CopyId copy, const KeyRange& range);
+  // Adds a dropped copy to dropping() once more, because its retry records have stayed until now.
+  void DropRecordsOf(CopyId copy);
 
   // ---- persistence ---------------------------------------------------------------------------------------------
 

@@ -34,6 +34,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   absl::Status Begin() {
     if (request_.limit() < 0) return InvalidArgument("limit is ", request_.limit(), "; it cannot be negative");
     if (request_.skip() < 0) return InvalidArgument("skip is ", request_.skip(), "; it cannot be negative");
+    if (!request_.resume_token().empty()) request_.clear_skip();  // the token lies after the skipped documents
     if (request_.ordered() && !request_.sort().empty())
       return InvalidArgument("a find cannot have both `sort` and `ordered`");
     TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
@@ -188,7 +189,7 @@ class FindStatement : public std::enable_shared_from_this<FindStatement> {
   }
 
   const StatementContext context_;
-  const v1::FindRequest request_;
+  v1::FindRequest request_;
   const std::shared_ptr<FindStream> stream_;
   FindPlan plan_;
   std::string sort_;       // BSON

@@ -3,12 +3,18 @@
 //
 // All attempts, also those of other proxies, have the same id and store their outcome under the same key. So at most one
 // commits. That key follows from the request alone, because the attempts may change different documents.
+#include <algorithm>
+#include <set>
+
+#include "cluster/routing/retry_records.h"
+#include "common/base/crc32c.h"
 #include "common/limits/transaction_limits.h"
 #include "net/rpc/part_status.h"
 #include "net/rpc/transaction_errors.h"
 #include "proxy/document_handlers.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transaction_handlers.h"
+#include "proxy/write/earlier_attempts.h"
 #include "proxy/write/write.h"
 
 namespace terrane::proxy {
@@ -18,6 +24,16 @@ absl::Status OfOperation(int index, const absl::Status& error) {
   v1::ErrorDetail detail = rpc::DetailOf(error).value_or(v1::ErrorDetail());
   detail.set_operation(index + 1);
   return rpc::WithDetail(Annotate(error, StrCat("operation ", index + 1)), detail);
+}
+
+uint32_t ChecksumOfBatch(const v1::ApplyRequest& request) {
+  uint32_t sum = 0;
+  for (const auto& one : request.operations()) {
+    const ListedStatement listed = StatementOf(one.operation());
+    const std::string update = ToBson(request.format(), listed.update, "", v1::ErrorDetail::UNKNOWN).value_or("");
+    sum = ChecksumOfListed(request.format(), listed, update, Crc32c(one.collection(), sum));
+  }
+  return sum;
 }
 
 // Its callbacks keep it alive. It does one thing at a time.
@@ -35,6 +51,8 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
         backoff_(environment->calls->retries) {
     *token_.mutable_transaction() =
         request->has_retry() ? request->retry() : environment->session->Take(request->operations_size());
+    if (request->has_retry() && environment->calls->table->Get()->feature_level() >= kVersion03Level)
+      checksum_ = ChecksumOfBatch(*request);
   }
 
   // The outcome lies under the first shard key that an operation names. If none does, it lies under a key of nulls in the
@@ -43,7 +61,9 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
     if (first == request_.operations_size()) return Begin();
     NextBulk(first);
     environment_.catalog->Open(bulk_.collection(), deadline_, [self = shared_from_this(), first](const auto& opened) {
-      if (!opened.ok()) return self->done_(OfOperation(first, opened.status()));
+      // The collection that had this name may have led an earlier attempt to a key in any other one.
+      if (first > 0 && self->HasFormer(self->bulk_.collection())) self->asks_present_ = true;
+      if (!opened.ok()) return self->RefuseUnlessCommitted(OfOperation(first, opened.status()));
       const auto frozen = self->asks_frozen_ ? self->environment_.catalog->Frozen(**opened) : nullptr;
       self->met_frozen_ = self->met_frozen_ || frozen != nullptr;
       self->Continue(
@@ -55,6 +75,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   void ChooseKeyIn(const OpenCollection& collection, int first) {
     const auto choose = [&](std::string shard_key) {
       token_.set_collection_id(collection.id.value());
+      name_revision_ = collection.name_revision;
       token_.mutable_primary()->set_shard_key(std::move(shard_key));
       // No document has this id, so the batch shares no latch with other writes.
       const v1::RetryId& id = token_.transaction();
@@ -67,7 +88,8 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
       Write write;
       const absl::Status bad =
           PlanWrite({collection, bulk_.format(), /*now_ms=*/1}, StatementOf(bulk_.operations(i)), retry, &write);
-      if (!bad.ok()) return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : done_(OfOperation(first + i, bad));
+      if (!bad.ok())
+        return met_frozen_ ? ChooseAgain(/*asks_frozen=*/false) : RefuseUnlessCommitted(OfOperation(first + i, bad));
       if (!write.inserts() && !write.plan.shard_key) continue;
       choose(write.plan.shard_key.value_or(write.statement.shard_key()));
       return Begin();
@@ -93,6 +115,34 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
       former_ = token_;
       return ChooseAgain(/*asks_frozen=*/false);
     }
+    UnlessCommitted([self = shared_from_this()] { self->SettleFrozen(); });
+  }
+
+  bool HasFormer(std::string_view name) const {
+    return environment_.calls->table->former_names().Has(name, environment_.calls->clock->Wall());
+  }
+
+  // Answers if an earlier attempt has committed before one of the collections lost its name. Otherwise calls `then`.
+  void UnlessCommitted(std::function<void()> then) {
+    std::set<std::string_view> names;
+    for (const auto& one : request_.operations()) names.insert(one.collection());
+    const bool may_have_run = request_.has_retry() || transaction_ != nullptr;
+    if (!may_have_run || std::ranges::none_of(names, std::bind_front(&AtomicBatch::HasFormer, this))) return then();
+    WhenEnded(FindEarlierCommit({&environment_, nullptr, deadline_, &call_}, {names.begin(), names.end()},
+                                token_.transaction(), asks_present_),
+              [self = shared_from_this(), then = std::move(then)](const auto& found) {
+                if (!found.ok()) return self->done_(found.status());
+                *found ? self->Answer(**found, routing::RetryIdOfAnotherWrite()) : then();
+              });
+  }
+
+  void RefuseUnlessCommitted(const absl::Status& error) {
+    if (absl::IsUnavailable(error)) return done_(error);
+    UnlessCommitted([self = shared_from_this(), error] { self->done_(error); });
+  }
+
+  // Below feature level 21, only the old documents of a resharding can tell.
+  void SettleFrozen() {
     const std::optional<v1::RecoveryToken> former = std::exchange(former_, std::nullopt);
     if (!former || former->SerializeAsString() == token_.SerializeAsString()) return Attempt({});
     SettleOutcome(environment_, call_, *former,
@@ -105,7 +155,12 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
                   });
   }
 
-  bool IsReplaced() const { return environment_.calls->table->Get()->IsReplaced(CollectionId(token_.collection_id())); }
+  // Whether the collection of the outcome has lost its name.
+  bool IsReplaced() const {
+    const auto map = environment_.calls->table->Get();
+    const routing::CollectionRoutes* const routes = map->FindCollection(CollectionId(token_.collection_id()));
+    return routes == nullptr || routes->name_revision != name_revision_;
+  }
 
   // Takes the next operations of one collection.
   void NextBulk(int first) {
@@ -123,9 +178,12 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
 
   void Attempt(std::vector<uint64_t> claims) {
     counts_.Clear();
+    counts_.set_checksum(checksum_);
     claims_ = claims;
     transaction_ = transactions_.Unlisted({.id = token_.transaction(), .claims = std::move(claims)});
     transaction_->SetPrimary(CollectionId(token_.collection_id()), token_.primary());
+    transaction_->WithChanges(
+        [this](WriteSet& changes) { changes.NoteName(CollectionId(token_.collection_id()), name_revision_); });
     call_.Attach(transaction_->ForCall());
     RunFrom(0);
   }
@@ -196,6 +254,7 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   }
 
   void Answer(const v1::RetryRecord& outcome, const absl::Status& if_aborted) {
+    if (!routing::FitsChecksum(outcome, checksum_)) return done_(routing::RetryIdOfAnotherWrite());
     response_.set_inserted(outcome.inserted());
     response_.set_matched(outcome.matched());
     response_.set_modified(outcome.modified());
@@ -227,6 +286,9 @@ class AtomicBatch : public std::enable_shared_from_this<AtomicBatch> {
   const MonotonicTime deadline_;
   rpc::Backoff backoff_;
   v1::RecoveryToken token_;
+  uint64_t name_revision_ = 0;  // of the collection of the outcome
+  uint32_t checksum_ = 0;
+  bool asks_present_ = false;                // as in FindEarlierCommit
   bool asks_frozen_ = request_.has_retry();  // the key is chosen as it was before a resharding
   bool met_frozen_ = false;
   std::optional<v1::RecoveryToken> former_;   // as that choice has made it

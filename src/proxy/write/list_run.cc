@@ -7,7 +7,9 @@
 #include "common/base/mutex.h"
 #include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
+#include "proxy/within_rights.h"
 #include "proxy/write/all_matches.h"
+#include "proxy/write/earlier_attempts.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
 
@@ -39,10 +41,16 @@ class ListRun {
   Task<> Run() {
     while (GoesOn() && first_ + window_.size() < list_.statements.size()) {
       PlanWindow();
+      if (const FormerList formers = list_.retry ? Formers(context_.collection->id) : FormerList(); !formers.empty())
+        TERRANE_CO_RETURN_IF_ERROR(co_await EndAsBefore(formers));
       while (true) {
         co_await RunWindow();
         if (!is_replaced_.exchange(false)) break;
-        TERRANE_CO_RETURN_IF_ERROR(co_await PlanForSuccessor());
+        const absl::Status planned = co_await PlanForSuccessor();
+        if (planned.ok()) continue;
+        if (!absl::IsNotFound(planned)) co_return planned;
+        EndWithoutCollection(planned);
+        break;
       }
       is_repeating_ = false;
     }
@@ -102,15 +110,47 @@ class ListRun {
       retry = retry_;
       retry->set_statement(number);
     }
-    outcomes_[index].status = PlanWrite({*context_.collection, format, now_ms_, feature_level_}, listed, retry, write);
+    outcomes_[index].status = PlanWrite(
+        {*context_.collection, format, now_ms_, feature_level_, list_.retry.has_value()}, listed, retry, write);
   }
 
-  // A resharding has replaced the collection. Statements that have ended do not run again: one that has found nothing might
-  // find what a later one has inserted.
+  v1::RetryId FirstIdOfWindow() const {
+    v1::RetryId first = retry_;
+    first.set_statement(first.statement() + static_cast<int64_t>(first_));
+    return first;
+  }
+
+  // The collections that have had the name, and may have records of the window. A resume token names its collection.
+  FormerList Formers(CollectionId present) const {
+    if (context_.session.empty() || context_.in_transaction() || (list_.step && !list_.step->resume_token.empty()) ||
+        !context_.environment->calls->table->former_names().Has(list_.collection, WallTime(now_ms_)))
+      return {};
+    return FormersToSearch(context_, list_.collection, FirstIdOfWindow(), present);
+  }
+
+  // Ends the statements that an earlier attempt has run in one of these collections.
+  Task<> EndAsBefore(const FormerList& formers) {
+    ListPart part{list_, first_, window_.size(), FirstIdOfWindow()};
+    for (const Write& write : window_)
+      part.new_documents.emplace_back(write.inserts() ? write.statement.update() : std::string_view());
+    const WriteContext context = ContextFor(window_[0]);
+    TERRANE_CO_ASSIGN_OR_RETURN(EarlierOutcomes earlier, co_await FindEarlierOutcomes(context, formers, part));
+    for (size_t i = 0; i < earlier.size(); ++i) {
+      if (earlier[i] && has_ended_[i] == 0) End(window_[i], *std::move(earlier[i]));
+    }
+    co_return absl::OkStatus();
+  }
+
+  // The collection has lost its name. Statements that have ended do not run again: one that has found nothing might find
+  // what a later one has inserted.
   Task<> PlanForSuccessor() {
-    TERRANE_CO_ASSIGN_OR_RETURN(static_cast<StatementContext&>(context_),
-                                co_await Callback<absl::StatusOr<StatementContext>>(
-                                    [&](auto then) { Reopen(context_, list_.collection, then); }));
+    absl::StatusOr<StatementContext> successor = co_await Callback<absl::StatusOr<StatementContext>>(
+        [&](auto then) { Reopen(context_, list_.collection, then); });
+    if (!successor.ok() && !absl::IsNotFound(successor.status())) co_return successor.status();
+    if (successor.ok()) static_cast<StatementContext&>(context_) = *successor;
+    const FormerList formers = Formers(successor.ok() ? context_.collection->id : CollectionId());
+    if (!formers.empty()) TERRANE_CO_RETURN_IF_ERROR(co_await EndAsBefore(formers));
+    if (!successor.ok()) co_return successor.status();
     is_repeating_ = true;
     for (Write& write : window_) {
       if (has_ended_[PlaceOf(write)] != 0) continue;
@@ -122,6 +162,15 @@ class ListRun {
       Plan(listed, is_made ? v1::BSON : list_.format, &write);
     }
     co_return absl::OkStatus();
+  }
+
+  // The collection was dropped or renamed, and no other one has its name. The statements that have ended keep their outcomes.
+  void EndWithoutCollection(const absl::Status& missing) {
+    for (const Write& write : window_) {
+      if (has_ended_[PlaceOf(write)] != 0) continue;
+      End(write, {missing});
+      if (list_.ordered) return;
+    }
   }
 
   // Returns whether all statements of the window have ended.
@@ -247,7 +296,10 @@ class ListRun {
       ++done;
       WriteOutcome outcome{rpc::StatusOfPart(result)};
       if (result.has_counts()) outcome.counts.Swap(result.mutable_counts());
-      if (NeedsTransaction(context, write, outcome.status)) {
+      if (HasRecordsElsewhere(outcome.status)) {
+        Counts counts = co_await RepeatOrChange(context, write);
+        outcome = OutcomeOf(std::move(counts));
+      } else if (NeedsTransaction(context, write, outcome.status)) {
         const WriteContext recording = Recording(context);
         Counts counts = co_await ChangeInTransaction(recording, write, outcome.status);
         outcome = OutcomeOf(std::move(counts));
@@ -285,7 +337,8 @@ class ListRun {
       return;
     }
     const size_t index = first_ + PlaceOf(write);
-    if (status.ok() && list_.wants_ids && write.inserts()) outcome.inserted_id = IdOf(write.statement.update());
+    if (status.ok() && list_.wants_ids && write.inserts() && outcome.inserted_id.empty())
+      outcome.inserted_id = IdOf(write.statement.update());
     has_ended_[PlaceOf(write)] = 1;
     const MutexLock lock(mutex_);
     has_ended_any_ = true;
@@ -330,8 +383,14 @@ class ListRun {
 Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer* answer) {
   TERRANE_CO_RETURN_IF_ERROR(CheckDurable(list.durable));
   if (list.retry) TERRANE_CO_RETURN_IF_ERROR(CheckRetryId(*list.retry));
-  ListRun run(std::move(context), list, answer);
-  co_return co_await run.Run();
+  const WriteWithinRights allowed(context.caller, list);
+  if (context.collection == nullptr) {
+    absl::Status repeated = co_await RepeatWithoutCollection(context, allowed.list(), answer);
+    co_return allowed.Finish(std::move(repeated), answer);
+  }
+  ListRun run(std::move(context), allowed.list(), answer);
+  absl::Status status = co_await run.Run();
+  co_return allowed.Finish(std::move(status), answer);
 }
 
 }  // namespace terrane::proxy

@@ -11,7 +11,8 @@ namespace terrane::proxy {
 // content, and:
 //   - no statement has succeeded, and none has lost its collection between two changes, or
 //   - the write has a RetryId, and a repetition may succeed (UNAVAILABLE, DEADLINE_EXCEEDED).
-// List and answer must live until it ends.
+// List and answer must live until it ends. If the context has no collection, the list must have a RetryId, and only its earlier
+// attempts can answer it.
 Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer* answer);
 
 }  // namespace terrane::proxy

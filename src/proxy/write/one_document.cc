@@ -56,8 +56,11 @@ bool NeedsGuard(const OpenCollection& collection, const Write& write) {
 }
 
 // Lets the attempt leave what the plain write would leave.
-void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRecord record, Transaction& attempt) {
+void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRecord* outcome, Transaction& attempt) {
   const v1::WriteStatement& statement = write.statement;
+  outcome->set_checksum(statement.checksum());
+  v1::RetryRecord record = *outcome;
+  record.set_of_one(!statement.of_many() && context.Map()->feature_level() >= kVersion03Level);
   const OpenCollection& collection = *context.collection;
   *record.mutable_id() = context.RetryOf(statement);
   record.set_inserted(write.inserts() || !record.upserted_id().empty() ? 1 : 0);
@@ -166,6 +169,7 @@ Task<std::optional<Counts>> RepeatIfRecorded(const WriteContext& context, Write 
   if (!key.ok()) co_return Counts(key.status());
   if (key->empty()) co_return std::nullopt;
   write.AimAt(*key);
+  write.statement.set_may_be_retry(false);
   Counts counts = co_await ChangeOne(context, write);
   co_return std::move(counts);
 }
@@ -188,7 +192,7 @@ Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, Claims
     if (!recorded.ok() || !recorded->empty())
       counts = recorded.ok() ? rpc::WriteConflict("the statement has run before") : recorded.status();
   }
-  if (counts.ok()) StandForWrite(context, write, *counts, own->attempt());
+  if (counts.ok()) StandForWrite(context, write, &*counts, own->attempt());
   co_return co_await own->Commit(counts);
 }
 
@@ -196,6 +200,7 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
                             std::shared_ptr<Turns>* turn) {
   constexpr int kQuickAttempts = 3;
   int same_losses = 0;
+  bool may_have_committed = false;
   std::vector<uint64_t> lost;  // the claims of the attempt before
   while (true) {
     if (context.caller->cancelled()) co_return absl::CancelledError("the caller went away");
@@ -207,6 +212,9 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     const absl::Status error = counts.status();
     if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();
     if (absl::IsNotFound(error)) co_return error;
+    may_have_committed = may_have_committed || own->is_in_doubt();
+    if (!context.collection->HasItsNameIn(*context.Map()))
+      co_return may_have_committed ? RenamedWithoutAnswer() : NameIsOutdated();
     if (rpc::IsUnanswered(error)) co_return NotEndedInTime("the write", error);
     if (context.is_repeatable && (MayHaveMetRecord(error) || (write.value && !rpc::MayRunAgain(error)))) {
       std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
@@ -298,7 +306,7 @@ Task<Counts> ChangeWithEntries(const WriteContext& context, const Write& write) 
     Counts counts = std::move(sent).value_or(rpc::ChunkMoving());
     if (!is_in_doubt && !write.inserts() && IsMiss(counts))
       counts = rpc::WriteConflict("the document has changed, perhaps by another attempt");
-    if (counts.ok()) StandForWrite(context, write, *counts, own.attempt());
+    if (counts.ok()) StandForWrite(context, write, &*counts, own.attempt());
     counts = co_await own.Commit(counts);
     if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
     const absl::Status error = counts.status();
@@ -325,7 +333,7 @@ Task<Counts> ChangeWithEntries(const WriteContext& context, const Write& write) 
 // The collection was spread after the statement was planned.
 Task<Counts> ChangeInSpread(WriteContext context, const Write& write) {
   TERRANE_CO_ASSIGN_OR_RETURN(const auto now, context.environment->catalog->Known(context.collection->id));
-  if (now == nullptr || !now->spread)
+  if (now == nullptr || !now->spread || now->name_revision != context.collection->name_revision)
     co_return Unavailable("the collection was sharded meanwhile; send the request again");
   context.SetCollection(now);
   co_return co_await ChangeOne(context, write);
@@ -347,8 +355,20 @@ Task<Counts> ChangeOne(const WriteContext& context, const Write& write) {
       counts = co_await SendAlone(context, write.statement);
     }
   }
+  if (HasRecordsElsewhere(counts->status())) co_return co_await RepeatOrChange(context, write);
   if (!NeedsTransaction(context, write, counts->status())) co_return *std::move(counts);
   co_return co_await ChangeInTransaction(context, write, counts->status());
+}
+
+bool HasRecordsElsewhere(const absl::Status& refusal) {
+  return absl::IsInvalidArgument(refusal) && rpc::ReasonOf(refusal) == v1::ErrorDetail::RECORDS_ELSEWHERE;
+}
+
+Task<Counts> RepeatOrChange(const WriteContext& context, Write write) {
+  write.statement.set_may_be_retry(false);
+  std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
+  if (repeated) co_return *std::move(repeated);
+  co_return co_await ChangeOne(context, write);
 }
 
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal) {
@@ -373,7 +393,10 @@ Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write
   while (!absl::IsAlreadyExists(refusal)) {
     co_await own.Begin(Claims::kAtFirstShard);
     std::optional<Counts> counts = co_await SendAlone(own.inside(), write.statement);
-    if (counts->ok()) (*counts)->set_of_key_change(true);
+    if (counts->ok()) {
+      (*counts)->set_of_key_change(true);
+      (*counts)->set_checksum(write.statement.checksum());
+    }
     Counts outcome = co_await own.Commit(*counts);
     if (outcome.ok()) co_return outcome;
     const absl::Status& error = outcome.status();

@@ -18,6 +18,11 @@ namespace terrane::proxy {
 
 Task<Counts> ChangeOne(const WriteContext& context, const Write& write);
 
+// Whether a shard has refused the statement because its document has left retry records under another shard key.
+bool HasRecordsElsewhere(const absl::Status& refusal);
+// After such a refusal.
+Task<Counts> RepeatOrChange(const WriteContext& context, Write write);
+
 // Whether a shard has refused the statement only because it needs a transaction.
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal);
 // After such a refusal.

@@ -172,6 +172,8 @@ Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::
     v1::RetryRecord record = counts[i];
     *record.mutable_id() = context.RetryOf(statement);
     if (writes[i]->inserts()) record.set_inserted(1);
+    record.set_checksum(statement.checksum());
+    record.set_of_one(!statement.of_many() && context.Map()->feature_level() >= kVersion03Level);
     ordered.push_back({statement.shard_key(), statement.id(), inserts ? statement.update() : std::string_view(),
                        record.SerializeAsString(), checks_ids, !statement.of_many()});
   }

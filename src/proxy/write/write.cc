@@ -1,11 +1,14 @@
 #include "proxy/write/write.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "cluster/routing/range_proto.h"
 #include "cluster/routing/write_options.h"
+#include "common/base/crc32c.h"
 #include "common/base/error_kind.h"
 #include "common/base/status.h"
+#include "document/builder.h"
 #include "document/update/update_request.h"
 #include "document/validate.h"
 #include "net/rpc/status.h"
@@ -74,7 +77,28 @@ uint32_t ChecksumBeforePinning(const Planning& planning, const ListedStatement& 
   return ChecksumOf(as_sent);
 }
 
+// Drivers make their ids themselves, and some encode a command anew for its retry.
+void AddChecksum(const Planning& planning, const ListedStatement& listed, v1::WriteStatement* statement) {
+  if (planning.has_retry_id && planning.feature_level >= kVersion03Level && !listed.search->of_driver())
+    statement->set_checksum(ChecksumOfListed(planning.format, listed, statement->update()));
+}
+
 }  // namespace
+
+uint32_t ChecksumOfListed(v1::DocumentFormat format, const ListedStatement& listed, std::string_view update,
+                          uint32_t sum) {
+  const std::string empty = document::Builder().Finish();
+  const char options[] = {static_cast<char>(listed.kind), static_cast<char>(listed.multi),
+                          static_cast<char>(listed.upsert), static_cast<char>(listed.returns_new)};
+  sum = Crc32c(update, Crc32c({options, sizeof(options)}, sum));
+  for (const std::string_view part : {listed.filter, listed.sort, listed.projection}) {
+    std::string converted;
+    if (format != v1::BSON && !part.empty())
+      converted = ToBson(format, part, "", v1::ErrorDetail::UNKNOWN).value_or("");
+    sum = Crc32c(part.empty() ? empty : converted.empty() ? part : converted, sum);
+  }
+  return std::max(sum, 1U);
+}
 
 ListedStatement StatementOf(const v1::BulkOperation& operation) {
   using Statement = v1::WriteStatement;
@@ -130,6 +154,7 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
     TERRANE_ASSIGN_OR_RETURN(NewDocument made, MakeNewDocument(planning.collection, planning.format, listed.update,
                                                                retry, planning.feature_level));
     SetInsert(std::move(made), &statement);
+    AddChecksum(planning, listed, &statement);
     return absl::OkStatus();
   }
   TERRANE_ASSIGN_OR_RETURN(*statement.mutable_filter(), planning.collection.FilterOf(planning.format, listed.filter));
@@ -141,6 +166,7 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   }
   if (listed.kind != v1::WriteStatement::DELETE)
     TERRANE_RETURN_IF_ERROR(PlanUpdate(planning.format, listed.update, &statement));
+  AddChecksum(planning, listed, &statement);
   if (listed.upsert) TERRANE_RETURN_IF_ERROR(CheckUpsert(planning.collection, write->plan));
   statement.set_upsert(listed.upsert);
   const bool update_may_read_now = statement.update().find("$$NOW") != std::string::npos;
@@ -157,6 +183,8 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   if (write->plan.full_key() && write->plan.filter.empty() && !listed.upsert) statement.clear_filter();
   write->value = ValueInFilter(planning.collection, write->plan, *listed.search);
   write->AimAtFirstMatch();
+  statement.set_may_be_retry(planning.has_retry_id && planning.feature_level >= kVersion03Level &&
+                             !write->plan.full_key() && !planning.collection.looks_unsharded());
   return absl::OkStatus();
 }
 

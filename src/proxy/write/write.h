@@ -31,12 +31,17 @@ struct Planning {
   v1::DocumentFormat format;
   int64_t now_ms;  // $$NOW
   uint32_t feature_level = kFeatureLevel;
+  bool has_retry_id = false;  // of the client
 };
 
 // A new document without _id gets one that follows from `retry`, if there is one. kInvalidArgument: a part of the statement is
 // wrong, or the filter of an upsert contains $expr or lacks a shard key that it needs.
 absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, const std::optional<v1::RetryId>& retry,
                        Write* write);
+
+// Continues `sum` with what the client has asked for, whichever format it has used. `update`: the statement's, in BSON.
+uint32_t ChecksumOfListed(v1::DocumentFormat format, const ListedStatement& listed, std::string_view update,
+                          uint32_t sum = 0);
 
 // `planned`: a part of the statement's filter, from its plan.
 void SetFilter(const std::string& planned, v1::WriteStatement* statement);

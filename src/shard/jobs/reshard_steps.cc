@@ -77,7 +77,7 @@ absl::Status ReadRekeyed(const Core& core, const v1::ReadRekeyedRequest& request
     page->set_locked_ms(std::max<int64_t>(page->locked_ms(), core.transactions->LockedFor(copy, KeyRange()).count()));
   const std::vector<CopyId> list(copies.begin(), copies.end());
   TERRANE_ASSIGN_OR_RETURN(storage::CopyReferences references, core.store->Reference(list));
-  return ReadRekeyedPage(*core.store->View(std::move(references)), request, page);
+  return ReadRekeyedPage(*core.store->View(std::move(references)), request, core.applier->feature_level(), page);
 }
 
 absl::Status RunReshardStep(const Core& core, const v1::ReshardStep& step, v1::ReshardAnswer* answer) {

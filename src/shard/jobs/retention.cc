@@ -96,6 +96,12 @@ size_t Retention::ExpireRetries(WallTime now) {
     walks[key] = std::move(walks_[key]);
   }
   walks_ = std::move(walks);  // forgets chunks that are gone
+  if (core_->applier->dropped_records().HasExpired(now_ms)) {
+    v1::ShardEntry entry;
+    entry.mutable_expire_retries()->set_of_dropped(true);
+    entry.mutable_expire_retries()->set_before_ms(now_ms);
+    core_->proposer->ProposeAndWait(std::move(entry), kEntryTimeout).IgnoreError();  // the next call tries again
+  }
   return removed;
 }
 

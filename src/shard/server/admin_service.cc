@@ -133,7 +133,9 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       if (!request->copies().empty()) return absl::OkStatus();
       *response->mutable_statistics() = statistics_.Collect();
       TERRANE_ASSIGN_OR_RETURN(const auto copies, core_.store->ListCopies());
-      for (const storage::CopyOnDisk& copy : copies) response->add_copies_on_disk(copy.copy.value());
+      for (const storage::CopyOnDisk& copy : copies) {
+        if (!core_.applier->dropped_records().Has(copy.copy)) response->add_copies_on_disk(copy.copy.value());
+      }
       return absl::OkStatus();
     });
   }

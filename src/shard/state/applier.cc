@@ -32,6 +32,7 @@ absl::Status Applier::Load() {
                               ", and this program knows ", options_.feature_level, ": start a newer version");
   }
   feature_level_ = level;
+  TERRANE_RETURN_IF_ERROR(fsync_locks_.Load(*view));
   store_format_ = store_->Statistics().format;
   TERRANE_ASSIGN_OR_RETURN(ownership_, LoadOwnership(*view));
   TERRANE_ASSIGN_OR_RETURN(chunk_records_, ChunkRecords::Load(*view));
@@ -46,7 +47,10 @@ absl::Status Applier::Load() {
   indexes_.SetFeatureLevel(level);
   PublishIndexes();
   TERRANE_ASSIGN_OR_RETURN(prepared_, PreparedStore::Load(*view));
+  TERRANE_RETURN_IF_ERROR(dropped_records_.Load(*view));
   locks_.Publish(prepared_.list());
+  TERRANE_RETURN_IF_ERROR(refused_commits_.Load(*view));
+  last_departure_ = view->AppliedPosition().value();
   scheduled_drops_.clear();
   {
     // These drops removed data of the old state. The loaded state says which drops are still due.
@@ -238,19 +242,23 @@ void Applier::ScheduleDrops() {
     // A build may still add entries of this part, which the removal would miss.
     const IndexesOfCopy* const indexes = indexes_.Find(copy);
     if (indexes != nullptr && std::ranges::any_of(indexes->indexes, &CopyIndex::HasSideRecords)) continue;
+    // The other chunks of a dropped collection follow soon.
+    const bool keeps_retries = dropped_records_.Has(copy);
+    if (keeps_retries && !whole) continue;
     scheduled_drops_.emplace_back(copy, range);
     // The other move of a merge, or a later build, may still need its files. SegmentFiles::Tidy removes the rest later.
     if (whole) store_->RemoveSegmentFiles(copy);
-    store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range),
-                         [finished = finished_drops_, copy, range](absl::Status status) {
-                           if (!status.ok()) {
-                             LogWarn("shard", "could not remove a dropped copy; trying again at the next start",
-                                     {{"copy", copy}, {"status", status}});
-                             return;
-                           }
-                           std::lock_guard lock(finished->mutex);
-                           finished->done.emplace_back(copy, range);
-                         });
+    auto done = [finished = finished_drops_, copy, range](absl::Status status) {
+      if (!status.ok()) {
+        LogWarn("shard", "could not remove a dropped copy; trying again at the next start",
+                {{"copy", copy}, {"status", status}});
+        return;
+      }
+      std::lock_guard lock(finished->mutex);
+      finished->done.emplace_back(copy, range);
+    };
+    keeps_retries ? store_->ScheduleDropOfDocuments(copy, std::move(done))
+                  : store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range), std::move(done));
   }
 }
 

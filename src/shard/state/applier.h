@@ -34,14 +34,17 @@
 #include "migration/ownership/state_records.h"
 #include "raft/replication/state_machine.h"
 #include "shard/history/history.h"
+#include "shard/state/dropped_records.h"
 #include "shard/state/entry_effects.h"
 #include "shard/state/entry_times.h"
+#include "shard/state/fsync_locks.h"
 #include "shard/state/indexes.h"
 #include "shard/state/kept_views.h"
 #include "shard/state/locks.h"
 #include "shard/state/obstacles.h"
 #include "shard/state/pending_segments.h"
 #include "shard/state/recent_changes.h"
+#include "shard/state/refused_commits.h"
 #include "storage/store.h"
 #include "terrane/v1/shard_log.pb.h"
 
@@ -88,6 +91,11 @@ class Applier : public replication::StateMachine {
   KeptViews& kept_views() { return kept_views_; }
   History& history() { return history_; }
   Locks& locks() { return locks_; }
+  const RefusedCommits& refused_commits() const { return refused_commits_; }
+  // No later entry has taken a chunk from this shard. It grows before View() or the store show the loss.
+  Position last_departure() const { return Position(last_departure_.load()); }
+  // A copy is here before it leaves View().
+  const DroppedRecords& dropped_records() const { return dropped_records_; }
   // No applied entry has written anything at a later time.
   uint64_t written_until() const { return written_until_.load(); }
   // Of the last entry that was applied since the start; 0: there is none.
@@ -96,6 +104,8 @@ class Applier : public replication::StateMachine {
   const std::string& shard() const { return options_.shard; }
   // The feature level to which the log was raised. No entry above it may be proposed.
   uint32_t feature_level() const { return feature_level_.load(std::memory_order_relaxed); }
+  const AppliedFsyncLocks& fsync_locks() const { return fsync_locks_; }
+  const storage::Store& store() const { return *store_; }
 
   // Allows removing oplog entries before `position`. The next batch does it, but keeps all entries that a pin needs.
   void AllowOplogTrim(Position position);
@@ -147,6 +157,7 @@ class Applier : public replication::StateMachine {
   void ApplyReserveTime(Position position, const terrane::v1::ShardEntry& entry);
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
+  void ApplyDropCopy(Position position, const terrane::v1::DropCopy& entry, replication::ApplyResult* result);
   void NoteArrival(const terrane::v1::CompleteEntry& entry);
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 
@@ -233,11 +244,14 @@ class Applier : public replication::StateMachine {
   std::atomic<uint32_t> store_format_{1};
   History history_{store_, options_.history};
   Locks locks_;
+  RefusedCommits refused_commits_;
+  std::atomic<uint64_t> last_departure_{0};
   RecentChanges recent_changes_;
   std::atomic<uint64_t> written_until_{0};
   std::atomic<uint64_t> applied_term_{0};
   PendingSegments pending_segments_{store_};
   KeptViews kept_views_;
+  DroppedRecords dropped_records_;
 
   // Used only on the apply thread:
   Ownership ownership_;
@@ -267,6 +281,7 @@ class Applier : public replication::StateMachine {
 
   std::mutex work_mutex_;  // held while the apply thread may change pins or the oplog
   std::atomic<uint64_t> trim_allowed_{0};
+  AppliedFsyncLocks fsync_locks_;
   std::atomic<uint32_t> feature_level_{kFirstFeatureLevel};  // only the apply thread changes it
 };
 

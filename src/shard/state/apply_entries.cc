@@ -44,6 +44,7 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
   if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
     TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy, /*only_documents=*/true));
   if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
+  if (entry->has_release_copy() || entry->has_drop_copy()) last_departure_ = position.value();
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
       return effects->is_computed ? ApplyWrite(position, effects, result) : ApplyCappedWrite(position, effects, result);
@@ -53,6 +54,9 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
       return ApplyPrepare(position, effects, result);
     case v1::ShardEntry::kResolve:
       return ApplyResolve(position, effects);
+    case v1::ShardEntry::kRefuseCommit:
+      result->status = refused_commits_.Add(entry->refuse_commit().transaction(), entry->hybrid_time(), batch_.get());
+      break;
     case v1::ShardEntry::kReserveTime:
       ApplyReserveTime(position, *entry);
       break;
@@ -108,7 +112,7 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
       Answer(ownership_.ApplyOwn(entry->own_copy(), position), entry->own_copy().move(), result);
       break;
     case v1::ShardEntry::kDropCopy:
-      Answer(ownership_.ApplyDropCopy(entry->drop_copy(), position), entry->drop_copy().move(), result);
+      ApplyDropCopy(position, entry->drop_copy(), result);
       break;
     case v1::ShardEntry::kRecertify:
       Answer(ownership_.ApplyRecertify(entry->recertify(), position), result);
@@ -140,8 +144,9 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
     case v1::ShardEntry::kRaiseLevel:
       ApplyRaiseLevel(position, entry->raise_level(), result);
       break;
-    case v1::ShardEntry::kRefuseCommit:
     case v1::ShardEntry::kFsyncLocks:
+      fsync_locks_.Apply(entry->fsync_locks(), batch_.get());
+      break;
     case v1::ShardEntry::kIngestSegment:  // Apply() passes it to ApplyIngest
     case v1::ShardEntry::ENTRY_NOT_SET:
       return Internal("entry ", position.value(), " must be applied by Apply() itself");
@@ -169,6 +174,8 @@ void Applier::ApplyFence(Position position, const v1::ShardEntry& entry, ApplyRe
 
 void Applier::ApplyRaiseLevel(Position position, const v1::RaiseLevel& entry, ApplyResult* result) {
   if (entry.level() > feature_level()) {
+    if (feature_level() < kVersion03Level && entry.level() >= kVersion03Level && !ownership_.copies().empty())
+      refused_commits_.NoteUpgrade(entry_time_, batch_.get());
     indexes_.RaiseFeatureLevel(entry.level());
     SaveFeatureLevel(entry.level(), batch_.get());
     // The store has it with the next Commit(). Only proposers read this value, and a proposal made too early is refused
@@ -193,6 +200,17 @@ void Applier::ApplyRelease(Position position, const v1::ShardEntry& entry, Apply
     WriteOplog(position, oplog);
   }
   Answer(std::move(outcome), release.move(), result);
+}
+
+void Applier::ApplyDropCopy(Position position, const v1::DropCopy& entry, ApplyResult* result) {
+  const auto has_records = [range = FromProto(entry.range())](const OwnedChunk* chunk) {
+    return chunk->range.Overlaps(range) && chunk->digest.retries.count > 0;
+  };
+  const bool keeps_records =
+      entry.retries_until_ms() != 0 && std::ranges::any_of(ownership_.OfCopy(CopyId(entry.copy_id())), has_records);
+  EntryResult outcome = ownership_.ApplyDropCopy(entry, position);
+  if (outcome.outcome == Outcome::kApplied && keeps_records) dropped_records_.Add(entry, batch_.get());
+  Answer(std::move(outcome), entry.move(), result);
 }
 
 void Applier::NoteArrival(const v1::CompleteEntry& entry) {

@@ -41,6 +41,10 @@ absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entr
   v1::ExpireRetries& expire = *entry->mutable_expire_retries();
   const CopyId copy(expire.copy_id());
   result->value = EntryResult{.outcome = Outcome::kApplied, .position = position, .digest = {}, .why = {}};
+  if (expire.of_dropped()) {
+    for (const CopyId dropped : dropped_records_.TakeExpired(expire.before_ms(), batch_.get()))
+      ownership_.DropRecordsOf(dropped);
+  }
   if (ownership_.OfCopy(copy).empty()) return absl::OkStatus();
   const bool needs_names = !ownership_.pins().empty();
   v1::OplogEntry oplog;

@@ -1,40 +1,100 @@
 #include "shard/state/carried_retries.h"
 
+#include <algorithm>
 #include <map>
+#include <string>
+#include <utility>
 
 #include "common/base/error_kind.h"
 #include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/key_encoding.h"
 
 namespace terrane::shard {
+namespace v1 = terrane::v1;
+namespace {
 
-absl::StatusOr<std::vector<terrane::v1::RetryRecord>> CarriedRetries(const storage::ReadView& view, CopyId copy,
-                                                                     const terrane::v1::Change& document) {
-  const std::string place = document.shard_key() + document.id();
-  const auto cursor = view.Retries(copy, {place, document::PrefixEnd(place)});
-  std::vector<terrane::v1::RetryRecord> records;
-  std::multimap<int64_t, size_t> with_answers;  // by their times of expiry
-  size_t answer_bytes = 0;
-  for (; cursor->Valid(); cursor->Next()) {
-    if (view.reach() != storage::Reach::kDisk) return NeedsWorker();
-    if (records.size() == kMostCarriedRetries) {
-      return InvalidArgument("a document cannot get another shard key while it has the retry records of more than ",
-                             kMostCarriedRetries, " writes; each expires after 30 minutes");
-    }
-    terrane::v1::RetryRecord& record = records.emplace_back();
-    if (!record.ParseFromString(std::string(cursor->record()))) return DataLoss("a stored retry record is damaged");
+// The mark is a retry record of this session, which has the length of all others.
+constexpr std::string_view kSessionOfMark = "records are left";
+
+class RetriesToCarry {
+ public:
+  explicit RetriesToCarry(bool may_leave) : may_leave_(may_leave) {}
+
+  absl::Status Add(v1::RetryRecord record) {
     record.clear_left_behind();
+    // The outcome of a transaction is found where it is.
+    if (may_leave_ && record.decision() != v1::RetryRecord::NO_TRANSACTION) return absl::OkStatus();
+    const bool may_stay = may_leave_ && (record.of_one() || record.has_answer());
+    if (record.id().session() == kSessionOfMark || (may_stay && ++of_one_ > kMostCarriedRetries)) {
+      Leave(record);
+      return absl::OkStatus();
+    }
+    if (!may_stay && ++of_many_ > kMostCarriedRetries) {
+      return InvalidArgument("a document cannot get another shard key while it has the retry records of more than ",
+                             kMostCarriedRetries, may_leave_ ? " changes of many documents" : " writes",
+                             "; each expires after 30 minutes");
+    }
     const size_t bytes = record.answer().document().size();
-    if (bytes > 0) with_answers.emplace(bytes > kMostCarriedAnswerBytes ? 0 : record.expires_ms(), records.size() - 1);
-    for (answer_bytes += bytes; answer_bytes > kMostCarriedAnswerBytes;) {
-      terrane::v1::RetryRecord& oldest = records[with_answers.extract(with_answers.begin()).mapped()];
-      answer_bytes -= oldest.answer().document().size();
+    if (bytes > 0) with_answers_.emplace(bytes > kMostCarriedAnswerBytes ? 0 : record.expires_ms(), records_.size());
+    records_.push_back(std::move(record));
+    for (answer_bytes_ += bytes; answer_bytes_ > kMostCarriedAnswerBytes;) {
+      v1::RetryRecord& oldest = records_[with_answers_.extract(with_answers_.begin()).mapped()];
+      answer_bytes_ -= oldest.answer().document().size();
       oldest.clear_answer();
       oldest.set_answer_dropped(true);
     }
+    return absl::OkStatus();
+  }
+
+  std::vector<v1::RetryRecord> Take() && {
+    if (!may_leave_) return std::move(records_);
+    std::erase_if(records_, [this](const v1::RetryRecord& record) {
+      const bool stays = record.answer_dropped() || (record.of_one() && of_one_ > kMostCarriedRetries);
+      if (stays) Leave(record);
+      return stays;
+    });
+    if (left_until_ms_ != 0) {
+      v1::RetryRecord& mark = records_.emplace_back();
+      mark.mutable_id()->mutable_session()->assign(kSessionOfMark);
+      mark.set_expires_ms(left_until_ms_);
+    }
+    return std::move(records_);
+  }
+
+ private:
+  void Leave(const v1::RetryRecord& record) { left_until_ms_ = std::max(left_until_ms_, record.expires_ms()); }
+
+  const bool may_leave_;
+  std::vector<v1::RetryRecord> records_;
+  std::multimap<int64_t, size_t> with_answers_;  // by their times of expiry
+  size_t answer_bytes_ = 0;
+  size_t of_one_ = 0;
+  size_t of_many_ = 0;
+  int64_t left_until_ms_ = 0;
+};
+
+}  // namespace
+
+absl::StatusOr<std::vector<v1::RetryRecord>> CarriedRetries(const storage::ReadView& view, CopyId copy,
+                                                            const v1::Change& document, uint32_t feature_level) {
+  const std::string place = document.shard_key() + document.id();
+  const auto cursor = view.Retries(copy, {place, document::PrefixEnd(place)});
+  RetriesToCarry carried(/*may_leave=*/feature_level >= kVersion03Level);
+  for (; cursor->Valid(); cursor->Next()) {
+    if (view.reach() != storage::Reach::kDisk) return NeedsWorker();
+    v1::RetryRecord record;
+    if (!record.ParseFromString(std::string(cursor->record()))) return DataLoss("a stored retry record is damaged");
+    TERRANE_RETURN_IF_ERROR(carried.Add(std::move(record)));
   }
   TERRANE_RETURN_IF_ERROR(cursor->status());
-  return records;
+  return std::move(carried).Take();
+}
+
+absl::StatusOr<bool> HasLeftRetries(const storage::ReadView& view, CopyId copy, std::string_view shard_key,
+                                    std::string_view id) {
+  TERRANE_ASSIGN_OR_RETURN(const auto mark, view.GetRetry(copy, shard_key, id, kSessionOfMark, /*statement=*/0));
+  return mark.has_value();
 }
 
 }  // namespace terrane::shard

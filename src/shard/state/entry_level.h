@@ -32,6 +32,10 @@ inline bool TellsWrites(const terrane::v1::WriteEntry& write) {
          });
 }
 
+inline bool NamesRevision(const terrane::v1::WriteEntry& write) {
+  return write.name_revision() != 0;
+}
+
 inline bool HasSchemaOfVersion02(const terrane::v1::SetIndexes& schema) {
   return document::HasKindOrExpiry(schema.options()) ||
          std::ranges::any_of(schema.indexes(), &terrane::v1::Index::prepare_unique) ||
@@ -64,10 +68,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
       return kTransactionsLevel;
     case Entry::kTransaction:
+      if (std::ranges::any_of(entry.transaction().parts(), NamesRevision)) return kVersion03Level;
       if (std::ranges::any_of(entry.transaction().parts(), TellsWrites)) return kVersion02Level;
       if (AreOrderedWrites(entry.transaction().parts())) return kOrderedInsertsLevel;
       return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
     case Entry::kPrepare:
+      if (std::ranges::any_of(entry.prepare().parts(), NamesRevision)) return kVersion03Level;
       if (IsOneOfSeveralPieces(entry.prepare()) || std::ranges::any_of(entry.prepare().parts(), TellsWrites))
         return kVersion02Level;
       return AreOrderedWrites(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
@@ -76,6 +82,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kCreateChunk:
+      if (!entry.create_chunk().schema().write_gate().closed_by().empty()) return kVersion03Level;
       if (HasSchemaOfVersion02(entry.create_chunk().schema())) return kVersion02Level;
       if (entry.create_chunk().has_schema()) return kOptionsLevel;
       return entry.create_chunk().lost() != 0 ? kPlacementLevel : kFirstFeatureLevel;
@@ -83,6 +90,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
+      if (NamesRevision(entry.write())) return kVersion03Level;
       if (TellsWrites(entry.write())) return kVersion02Level;
       if (HasPatches(entry.write())) return kPatchesLevel;
       return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;
@@ -91,6 +99,8 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kRepairIndexes:
       return kSortedIndexesLevel;
     case Entry::kSetIndexes:
+      if (entry.set_indexes().name_revision() != 0 || !entry.set_indexes().write_gate().closed_by().empty())
+        return kVersion03Level;
       if (HasSchemaOfVersion02(entry.set_indexes())) return kVersion02Level;
       if (const auto& all = entry.set_indexes().indexes(); !all.empty()) {
         if (std::ranges::any_of(all, &terrane::v1::Index::has_max_entries_bytes)) return kVersion02Level;

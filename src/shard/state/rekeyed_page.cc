@@ -26,8 +26,8 @@ constexpr size_t kLongestIdText = 200;
 class Rekeyer {
  public:
   Rekeyer(const storage::ReadView* view, const v1::ReadRekeyedRequest* request, document::ShardKeyPattern pattern,
-          v1::RekeyedPage* page)
-      : view_(*view), request_(*request), pattern_(std::move(pattern)), page_(*page) {}
+          uint32_t feature_level, v1::RekeyedPage* page)
+      : view_(*view), request_(*request), pattern_(std::move(pattern)), feature_level_(feature_level), page_(*page) {}
 
   absl::Status ReadDocuments() {
     const bool samples = request_.kind() == v1::ReadRekeyedRequest::SAMPLE;
@@ -44,7 +44,7 @@ class Rekeyer {
     return cursor->status();
   }
 
-  // Leaves out the records whose documents are gone, because their new keys are unknown.
+  // Leaves out the records whose documents are gone, because their new keys are unknown. Retries find them in the old collection.
   absl::Status ReadRetries() {
     KeyRange range = FromProto(request_.route().range());
     range.min = std::max(range.min, request_.resume());
@@ -173,7 +173,7 @@ class Rekeyer {
     if (key.empty()) return absl::OkStatus();
     Add(key, change.id(), change.document(), change.retry());
     if (left_key.empty()) return absl::OkStatus();
-    absl::StatusOr<std::vector<v1::RetryRecord>> records = CarriedRetries(view_, copy, change);
+    absl::StatusOr<std::vector<v1::RetryRecord>> records = CarriedRetries(view_, copy, change, feature_level_);
     if (!records.ok()) return Annotate(records.status(), IdText(change.document()));
     for (v1::RetryRecord& record : *records) {
       Add(key, change.id(), "", record.SerializeAsString());
@@ -187,6 +187,7 @@ class Rekeyer {
   const storage::ReadView& view_;
   const v1::ReadRekeyedRequest& request_;
   const document::ShardKeyPattern pattern_;
+  const uint32_t feature_level_;
   v1::RekeyedPage& page_;
   int64_t bytes_ = 0;  // of the page
   size_t scanned_ = 0;
@@ -195,10 +196,10 @@ class Rekeyer {
 }  // namespace
 
 absl::Status ReadRekeyedPage(const storage::ReadView& view, const v1::ReadRekeyedRequest& request,
-                             v1::RekeyedPage* page) {
+                             uint32_t feature_level, v1::RekeyedPage* page) {
   if (view.AppliedPosition().value() < request.min_position()) return Unavailable("this replica lags behind");
   TERRANE_ASSIGN_OR_RETURN(document::ShardKeyPattern pattern, document::ShardKeyPattern::Parse(request.new_key()));
-  Rekeyer rekeyer(&view, &request, std::move(pattern), page);
+  Rekeyer rekeyer(&view, &request, std::move(pattern), feature_level, page);
   if (request.kind() == v1::ReadRekeyedRequest::CHANGES) return rekeyer.ReadChanges();
   return request.kind() == v1::ReadRekeyedRequest::RETRIES ? rekeyer.ReadRetries() : rekeyer.ReadDocuments();
 }

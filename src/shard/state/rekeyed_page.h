@@ -15,7 +15,7 @@ namespace terrane::shard {
 
 // `view` must hold all copies that are read. kInvalidArgument names a document that cannot have the new key.
 absl::Status ReadRekeyedPage(const storage::ReadView& view, const terrane::v1::ReadRekeyedRequest& request,
-                             terrane::v1::RekeyedPage* page);
+                             uint32_t feature_level, terrane::v1::RekeyedPage* page);
 
 // {"_id": 7}, shortened if it is long.
 std::string IdText(std::string_view document);

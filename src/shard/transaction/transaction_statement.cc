@@ -142,7 +142,8 @@ absl::Status TransactionStatement::CheckBusyDocuments() const {
 
 // A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
 absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::EvaluatedChange* collected) const {
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::RetryRecord> records, CarriedRetries(*stored_, copy_, left));
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::RetryRecord> records,
+                           CarriedRetries(*stored_, copy_, left, core_.applier->feature_level()));
   for (const v1::RetryRecord& record : records) {
     // The outcome of a transaction is always found by its key.
     if (record.decision() == v1::RetryRecord::NO_TRANSACTION) collected->add_retries(record.SerializeAsString());

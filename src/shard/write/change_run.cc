@@ -3,11 +3,13 @@
 #include <algorithm>
 #include <utility>
 
+#include "cluster/routing/retry_records.h"
 #include "cluster/routing/statement_keys.h"
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
 #include "net/rpc/status.h"
 #include "net/rpc/transaction_errors.h"
+#include "shard/state/carried_retries.h"
 #include "shard/state/unique_check.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/transaction/transaction_statement.h"
@@ -47,22 +49,13 @@ void AddStep(bool had_document, v1::Change* change) {
 }
 
 absl::Status CheckKind(const v1::RetryRecord& record, const v1::WriteStatement& statement) {
-  const bool inserts = statement.kind() == v1::WriteStatement::INSERT;
-  const bool deletes = statement.kind() == v1::WriteStatement::DELETE;
+  if (!record.of_key_change()) return routing::CheckRecordFits(record, statement);
+  if (statement.kind() == v1::WriteStatement::INSERT || statement.kind() == v1::WriteStatement::DELETE ||
+      !routing::FitsChecksum(record, statement.checksum()))
+    return routing::RetryIdOfAnotherWrite();
   // The write has run as a transaction, which its proxy must finish.
-  if (record.of_key_change() && !inserts && !deletes) {
-    return rpc::WithReason(absl::AlreadyExistsError("an update with this retry id has changed the shard key"),
-                           v1::ErrorDetail::SHARD_KEY_CHANGED);
-  }
-  if (statement.has_returned() && record.answer_dropped())
-    return FailedPrecondition(
-        "this write has taken effect before, but the document that it returned is no longer known");
-  const bool found_nothing = record.matched() + record.deleted() + record.inserted() == 0;
-  const bool has_inserted = record.inserted() > 0 && record.upserted_id().empty();
-  const bool is_alike = has_inserted == inserts && (found_nothing || (record.deleted() > 0) == deletes);
-  const bool answers_alike = found_nothing || record.has_answer() == statement.has_returned();
-  if (is_alike && answers_alike && record.decision() == v1::RetryRecord::NO_TRANSACTION) return absl::OkStatus();
-  return InvalidArgument("this retry id was used for another write. Take a new one for each write");
+  return rpc::WithReason(absl::AlreadyExistsError("an update with this retry id has changed the shard key"),
+                         v1::ErrorDetail::SHARD_KEY_CHANGED);
 }
 
 }  // namespace
@@ -171,7 +164,7 @@ std::string ChangeRun::GroupOf(std::span<const Target> targets) const {
     return "";
   // All that an entry and its proposal say about its changes.
   return StrCat(route_.collection_id(), " ", route_.copy_id(), " ", route_.token(), " ", route_.writer(), " ",
-                validator_epoch_, " ", shard_key.size(), " ", shard_key, id);
+                route_.name_revision(), " ", validator_epoch_, " ", shard_key.size(), " ", shard_key, id);
 }
 
 absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, WaitingGroups::Group* waiting,
@@ -256,6 +249,14 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
     TERRANE_ASSIGN_OR_RETURN(auto record, FindRecord(view, copy(), shard_key, id, retry));
     if (record) {
       target->Repeat(*std::move(record));
+      return true;
+    }
+  }
+  if (target->statement->may_be_retry() && call_.statement == nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(const bool has_left_some, HasLeftRetries(view, copy(), shard_key, id));
+    if (has_left_some) {
+      target->error = rpc::WithReason(InvalidArgument("the document has retry records under another shard key"),
+                                      v1::ErrorDetail::RECORDS_ELSEWHERE);
       return true;
     }
   }
@@ -353,6 +354,9 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
       record_head_.set_expires_ms(ExpiryOfRetries());
     }
     record_head_.mutable_id()->set_statement(statement.number());
+    record_head_.set_checksum(statement.checksum());
+    record_head_.set_of_one(statement.scope() != v1::WriteStatement::ALL && !statement.of_many() &&
+                            core_.proposer->Knows(kVersion03Level));
     record_head_.SerializeToString(change.mutable_retry());
     target->counts.AppendToString(change.mutable_retry());
   }
@@ -392,7 +396,8 @@ bool ChangeRun::EndsWith(const Target& target) const {
   if (target.error.ok()) return target.changes_key;
   if (rpc::AsksForTransaction(target.error)) return target.statement->scope() != v1::WriteStatement::ALL;
   return request_.ordered() || target.statement->scope() == v1::WriteStatement::ALL ||
-         rpc::ReasonOf(target.error) == v1::ErrorDetail::SHARD_KEY_CHANGED;
+         rpc::ReasonOf(target.error) == v1::ErrorDetail::SHARD_KEY_CHANGED ||
+         rpc::ReasonOf(target.error) == v1::ErrorDetail::RECORDS_ELSEWHERE;
 }
 
 // A write without a change of its own keeps waiting, because its answer would rest on changes that may yet be lost.

@@ -6,6 +6,7 @@
 
 #include "common/runtime/task.h"
 #include "shard/core.h"
+#include "shard/write/session_lists.h"
 #include "shard/write/waiting_groups.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -22,6 +23,10 @@ class WritePath {
 
   void Write(CallState call, const terrane::v1::ShardWriteRequest* request, terrane::v1::ShardWriteResponse* response,
              DoneCallback done);
+
+  // Changes nothing (find_records.cc).
+  void FindRecords(CallState call, const terrane::v1::FindRecordsRequest* request,
+                   terrane::v1::FindRecordsResponse* response, DoneCallback done);
 
   // For proxies below feature level 20 (shard/adapters/older_writes.cc). The last three need kAnswersLevel; before that
   // they return kFailedPrecondition.
@@ -48,6 +53,7 @@ class WritePath {
 
   const Core* const core_;
   WaitingGroups groups_;
+  SessionLists session_lists_;
 };
 
 }  // namespace terrane::shard

@@ -130,6 +130,11 @@ Task FindAndModify(Command& command) {
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;
   do {
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool may_have_run, co_await MayHaveRunInFormer(command));
+    if (may_have_run) {
+      status = co_await command.Call(&proxy::DocumentHandlers::FindAndModify, request, &response);
+      if (!IsMissingCollection(status)) break;
+    }
     status = co_await Open(command, if_missing, &collection);
     if (!status.ok()) break;
     if (!request.upsert()) TERRANE_CO_RETURN_IF_ERROR(CheckRepeatable(command, *collection, request.filter()));

@@ -11,6 +11,7 @@
 #include "proxy/mongo/catalog/id_index.h"
 #include "proxy/mongo/read/find_options.h"
 #include "proxy/mongo/rehearsal/checks.h"
+#include "proxy/statement.h"
 #include "proxy/write/write_list.h"
 
 namespace terrane::mongo {
@@ -75,6 +76,7 @@ class Writer {
 
   // Runs one or more statements.
   Task Step() {
+    if (ended_early_.contains(next_)) return Ended(CountEndedEarly());
     const Statement& first = statements_[next_];
     if (absl::Status wrong = MistakeOf(next_); !wrong.ok()) return Ended(EndOne(wrong));
     return MustDropIdIndex(command_, first) ? RunWithLongId() : Run(NextPart());
@@ -83,8 +85,10 @@ class Writer {
   // Nothing matches, because the collection does not exist.
   void CheckTheRest() {
     for (; !finished(); ++next_) {
-      absl::Status wrong = MistakeOf(next_);
-      wrong.Update(CheckChange(FilterOf(statements_[next_]), statements_[next_].update().update()));
+      const auto early = ended_early_.find(next_);
+      absl::Status wrong = early != ended_early_.end() ? Count(early->second) : MistakeOf(next_);
+      if (early == ended_early_.end())
+        wrong.Update(CheckChange(FilterOf(statements_[next_]), statements_[next_].update().update()));
       if (!wrong.ok()) tally_.Fail(next_, command_.WithChosenCode(wrong));
     }
   }
@@ -132,11 +136,24 @@ class Writer {
     const bool is_of_first =
         (part.size() == 1 && !part[0].has_insert()) || CodeOf(status) == Code::kCommandNotSupportedOnView;
     if (!status.ok()) co_return is_of_first ? EndOne(status) : status;
-    for (const proxy::WriteOutcome& outcome : answer.outcomes) {
+    const auto has_not_run = [](const proxy::WriteOutcome& outcome) {
+      return !outcome.has_begun && IsMissingCollection(outcome.status);
+    };
+    const auto missing = std::ranges::find_if(answer.outcomes, has_not_run);
+    for (auto later = missing; later != answer.outcomes.end(); ++later) {
+      if (!has_not_run(*later)) ended_early_[next_ + static_cast<size_t>(later - answer.outcomes.begin())] = *later;
+    }
+    for (const proxy::WriteOutcome& outcome : std::span(answer.outcomes.begin(), missing)) {
       TERRANE_CO_RETURN_IF_ERROR(Count(outcome));
       ++next_;
     }
-    co_return absl::OkStatus();
+    co_return missing == answer.outcomes.end() ? absl::OkStatus() : missing->status;
+  }
+
+  absl::Status CountEndedEarly() {
+    TERRANE_RETURN_IF_ERROR(Count(ended_early_.extract(next_).mapped()));
+    ++next_;
+    return absl::OkStatus();
   }
 
   Task RunWithLongId() {
@@ -149,6 +166,7 @@ class Writer {
     size_t end = next_ + 1;
     for (size_t bytes = 0; end < statements_.size() && end - next_ < kMostInOneCall; ++end) {
       bytes += statements_[end - 1].ByteSizeLong();
+      if (ended_early_.contains(end)) break;
       if (bytes >= kBytesInOneCall || !MistakeOf(end).ok() || MustDropIdIndex(command_, statements_[end])) break;
     }
     return statements_.subspan(next_, end - next_);
@@ -192,7 +210,9 @@ class Writer {
   const std::span<const Statement> statements_;
   WriteTally& tally_;
   std::string meta_field_;  // of a time series
-  size_t next_ = 0;         // all statements before it are in the tally
+  // Of an unordered bulk: statements that have run before a rename, while an earlier one has not.
+  std::map<size_t, proxy::WriteOutcome> ended_early_;
+  size_t next_ = 0;  // all statements before it are in the tally
 };
 
 absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollection& collection, const Writes& writes) {
@@ -204,6 +224,18 @@ absl::Status CheckAllRepeatable(const Command& command, const proxy::OpenCollect
 }
 
 }  // namespace
+
+terrane::Task<absl::StatusOr<bool>> MayHaveRunInFormer(Command& command) {
+  const routing::RouteTable& routes = *command.shared.proxy.routes;
+  if (!command.transaction_number || command.transaction != nullptr ||
+      routes.Get()->FindCollection(command.collection) != nullptr)
+    co_return false;
+  std::shared_ptr<const proxy::OpenCollection> collection;
+  const absl::Status opened = co_await Open(command, IfMissing::kFail, &collection);
+  if (!opened.ok() && !IsMissingCollection(opened)) co_return opened;
+  co_return !opened.ok() &&
+      routes.former_names().Has(command.collection, command.shared.proxy.documents->environment().calls->clock->Wall());
+}
 
 absl::Status CheckRetryable(const Command& command, const Writes& writes) {
   if (!command.transaction_number || std::ranges::none_of(writes.statements, ChangesMany)) return absl::OkStatus();
@@ -218,6 +250,11 @@ Task RunWrites(Command& command, const Writes& writes, WriteTally* tally) {
   absl::Status status;
   std::shared_ptr<const proxy::OpenCollection> collection;
   do {
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool may_have_run, co_await MayHaveRunInFormer(command));
+    if (may_have_run) {
+      for (status = absl::OkStatus(); status.ok() && !writer.finished();) status = co_await writer.Step();
+      if (!IsMissingCollection(status)) break;
+    }
     status = co_await Open(command, if_missing, &collection);
     if (!status.ok()) break;
     writer.Use(*collection);

@@ -13,6 +13,10 @@ namespace terrane::mongo {
 // sends it again with the same txnNumber. Inserts and upserts create a missing collection.
 Task RunWrites(Command& command, const Writes& writes, WriteTally* tally);
 
+// Whether the command may be the retry of a write to a collection that has lost its name, which none has now. Then send the
+// write before anything creates the collection. NO_SUCH_COLLECTION tells that it has not run before.
+terrane::Task<absl::StatusOr<bool>> MayHaveRunInFormer(Command& command);
+
 // InvalidOptions: the driver may repeat the command, and a statement changes many documents.
 absl::Status CheckRetryable(const Command& command, const Writes& writes);
 
