@@ -183,6 +183,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
       context.partner = migration::StageOf(*partner);
     context.waits_in_fold = state.WaitsInFold(record);
     context.schema_revision = entry->record.schema_revision();
+    context.name_revision = entry->record.name_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
     if (entry->record.has_write_gate()) context.write_gate = entry->record.write_gate();
     if (entry->record.has_options()) context.options = entry->record.options();

@@ -307,6 +307,7 @@ v1::SetIndexesStep StageContext::IndexesRequest() const {
   entry->set_collection_id(record.collection_id());
   entry->set_copy_id(record.target_copy());
   entry->set_schema_revision(collection.schema_revision);
+  entry->set_name_revision(collection.name_revision);
   entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
   if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
   if (collection.options) *entry->mutable_options() = *collection.options;

@@ -59,6 +59,7 @@ struct MoveContext {
   bool may_have_locks = false;  // the feature level has transactions over several shards
   std::optional<v1::CollectionOptions> options{};
   bool waits_in_fold = false;  // see folds.h
+  uint64_t name_revision = 0;  // as in v1::Collection
 };
 
 struct Observations {

@@ -78,9 +78,10 @@ bool HasIndexes(StageContext& context) {
   const v1::Migration& record = context.record;
   const MoveContext& collection = context.seen.context;
   const bool changed = record.schema_revision() != collection.schema_revision;
+  const bool has_schema =
+      !collection.indexes.empty() || collection.write_gate || collection.options || collection.name_revision != 0;
   // A standby may have an index that was dropped while it was the source.
-  if (!changed && collection.indexes.empty() && !collection.write_gate && !collection.options && record.reverses() == 0)
-    return true;
+  if (!changed && !has_schema && record.reverses() == 0) return true;
   const auto& told = context.seen.indexes;
   if (told && told->settled() && told->schema_revision() >= collection.schema_revision) {
     if (const std::string problem = LostIndex(collection, *told, v1::Index::READY); !problem.empty()) {

@@ -4,6 +4,7 @@
 
 #include "net/rpc/retry_id_lifetime.h"
 #include "proxy/route/replaced.h"
+#include "proxy/transaction/transaction.h"
 
 namespace terrane::proxy {
 
@@ -13,11 +14,15 @@ void Reopen(StatementContext context, std::string_view name,
   if (context.caller != nullptr) context.caller->NoteResent();
   Catalog& catalog = *context.environment->catalog;
   const MonotonicTime deadline = context.NextDeadline();
-  catalog.Open(name, deadline, [context = std::move(context), then = std::move(then)](auto opened) mutable {
-    if (!opened.ok()) return then(opened.status());
-    context.SetCollection(*std::move(opened));
-    then(std::move(context));
-  });
+  catalog.Open(name, deadline,
+               [context = std::move(context), name = std::string(name), then = std::move(then)](auto opened) mutable {
+                 if (const auto in = context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr) {
+                   if (absl::Status other = in->transaction->NoteOpened(name, opened); !other.ok()) return then(other);
+                 }
+                 if (!opened.ok()) return then(opened.status());
+                 context.SetCollection(*std::move(opened));
+                 then(std::move(context));
+               });
 }
 
 absl::Status CheckRetryId(const v1::RetryId& retry) {

@@ -78,6 +78,7 @@ struct StatementContext {
   uint64_t writer = 0;                             // see v1::WriteGate
   bool patient = false;                            // there is a deadline only for each request to a shard
   std::shared_ptr<PlanCollector> plans = nullptr;  // set: the statement is explained
+  bool follows_collection = false;                 // it has read the collection before, and continues under any name
 
   void SetCollection(std::shared_ptr<const OpenCollection> opened) {
     if (caller != nullptr && caller->waivers().shard_key && opened->without_key != nullptr)
@@ -95,7 +96,11 @@ struct StatementContext {
   }
   // For a request that is sent now.
   MonotonicTime NextDeadline() const { return patient ? clock().Now() + environment->default_deadline : deadline; }
-  CallScope Scope() const { return {collection->id, NextDeadline(), caller, /*may_read_frozen=*/false, writer}; }
+  CallScope Scope() const {
+    CallScope scope{collection->id, NextDeadline(), caller, /*may_read_frozen=*/false, writer};
+    if (!follows_collection) scope.name_revision = collection->name_revision;
+    return scope;
+  }
   const Clock& clock() const { return *environment->calls->clock; }
   // $$NOW for a statement that begins now.
   int64_t NowMs() const { return clock().Wall().count(); }
@@ -105,7 +110,7 @@ struct StatementContext {
   }
 };
 
-// After CollectionReplaced(): calls `then` with a context for the collection that has the name now. Never blocks.
+// After IsCollectionReplaced(): calls `then` with a context for the collection that has the name now. Never blocks.
 void Reopen(StatementContext context, std::string_view name,
             std::function<void(absl::StatusOr<StatementContext>)> then);
 

@@ -3,6 +3,8 @@
 #include "common/base/status.h"
 #include "document/key_encoding.h"
 #include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
+#include "shard/state/name_fence.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -13,6 +15,11 @@ absl::Status Answer(const Core& core, const Verdict& verdict) {
   if (verdict.serves()) return absl::OkStatus();
   if (verdict.kind == Verdict::Kind::kAhead && core.ask_metadata) core.ask_metadata();
   return ToStatus(verdict, core.shard);
+}
+
+// A frozen collection has no name any more.
+absl::Status CheckNameOfRoute(const Core& core, const v1::Route& route) {
+  return route.frozen() ? absl::OkStatus() : CheckName(core, CopyId(route.copy_id()), route.name_revision());
 }
 
 }  // namespace
@@ -34,13 +41,37 @@ absl::StatusOr<KeyRange> RequestedRange(const v1::Route& route, const v1::KeyRan
   return result;
 }
 
+uint64_t PresentNameRevision(const Core& core, CopyId copy) {
+  const auto all = core.applier->AllIndexes();
+  const auto* const schema = all->Find(copy);
+  return schema != nullptr ? NameRevisionOf(schema->get()) : 0;
+}
+
+absl::Status CheckName(const Core& core, CopyId copy, uint64_t name_revision) {
+  const uint64_t known = PresentNameRevision(core, copy);
+  // Otherwise a client could use the new name, and afterwards another one the old name. A follower may lag anyway.
+  if (name_revision > known && core.proposer->ServingTerm().ok()) {
+    return rpc::WithReason(
+        Unavailable("shard ", core.shard, " has not heard yet that the collection was renamed or changed"),
+        v1::ErrorDetail::ROUTE_AHEAD);
+  }
+  return CheckNameFence(known, name_revision);
+}
+
 absl::Status CheckRange(const Core& core, const v1::Route& route, const KeyRange& range, bool write) {
   if (core.counts->load.Wants())
     core.counts->load.Add(CopyId(route.copy_id()), range.min, range == RangeOfKey(range.min));
-  return Answer(core, core.applier->View()->Check(RouteOf(route), range, write));
+  TERRANE_RETURN_IF_ERROR(Answer(core, core.applier->View()->Check(RouteOf(route), range, write)));
+  return CheckNameOfRoute(core, route);
 }
 
 absl::Status CheckKeys(const Core& core, const v1::Route& route, std::span<const std::string_view> keys, bool write) {
+  TERRANE_RETURN_IF_ERROR(CheckOwnsKeys(core, route, keys, write));
+  return keys.empty() ? absl::OkStatus() : CheckNameOfRoute(core, route);
+}
+
+absl::Status CheckOwnsKeys(const Core& core, const v1::Route& route, std::span<const std::string_view> keys,
+                           bool write) {
   if (!keys.empty() && core.counts->load.Wants())
     core.counts->load.Add(CopyId(route.copy_id()), keys[keys.size() / 2], /*one_key=*/true);
   const KeyRange whole = FromProto(route.range());

@@ -23,12 +23,21 @@ RequestRoute RouteOf(const terrane::v1::Route& route);
 absl::StatusOr<KeyRange> RequestedRange(const terrane::v1::Route& route, const terrane::v1::KeyRange* range,
                                         std::string_view resume);
 
+// Whether a request knows its collection under the same name as the copy does (state/name_fence.h). STALE_NAME: it has missed a
+// change. ROUTE_AHEAD: the change has not reached this leader yet.
+absl::Status CheckName(const Core& core, CopyId copy, uint64_t name_revision);
+// For the shard's own writes, which follow the collection.
+uint64_t PresentNameRevision(const Core& core, CopyId copy);
+
 // Whether this shard owns the whole range; otherwise the errors of ToStatus(Verdict). If the request knows a newer
-// owner, makes the shard ask the metadata service.
+// owner, makes the shard ask the metadata service. Then as CheckName.
 absl::Status CheckRange(const Core& core, const terrane::v1::Route& route, const KeyRange& range, bool write);
 // The same for single keys. kInvalidArgument: a key is not within the route's range.
 absl::Status CheckKeys(const Core& core, const terrane::v1::Route& route, std::span<const std::string_view> keys,
                        bool write);
+// The same without CheckName, for the steps of a commit. Its outcome must be found under any name.
+absl::Status CheckOwnsKeys(const Core& core, const terrane::v1::Route& route, std::span<const std::string_view> keys,
+                           bool write);
 
 // The range that contains only this shard key. Everything stored under the key begins with it, and no other key does,
 // so the range ends after the last string with this prefix.

@@ -206,6 +206,7 @@ std::shared_ptr<const ChunkMap> ChunkMap::With(const v1::WatchEvent& event) cons
     collection.global_indexes = IndexesWhere(message, IsAnnouncedIndex);
     collection.spread = message.spread();
     collection.unlisted_until_ms = message.unlisted_until_ms();
+    collection.name_revision = message.name_revision();
     collection.replaces = CollectionId(message.replaces());
     collection.keeps_replaced = message.resharding().stage() == v1::Resharding::SWITCHED ||
                                 message.resharding().stage() == v1::Resharding::KEEPING_OLD;

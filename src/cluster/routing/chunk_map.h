@@ -33,7 +33,8 @@ struct CollectionRoutes {
   bool spread = false;
   // Those for which writes must add entries, also hidden ones. Null: none.
   std::shared_ptr<const std::vector<v1::Index>> global_indexes{};
-  int64_t unlisted_until_ms = 0;  // as in v1::Collection
+  int64_t unlisted_until_ms = 0;  // this field and the next: as in v1::Collection
+  uint64_t name_revision = 0;
 
   bool looks_unsharded() const { return unsharded || spread; }
 };

@@ -2,15 +2,19 @@
 
 #include <algorithm>
 
+#include "cluster/health/fullest_disk.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "common/limits/collection_name.h"
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/catalog/collection_creation.h"
 #include "metadata/catalog/collection_frontend.h"
+#include "metadata/catalog/drop_fence.h"
+#include "metadata/catalog/index_backend.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
+#include "metadata/placement/zone_condition.h"
 #include "metadata/shard_reports.h"
 #include "net/rpc/status.h"
 
@@ -25,7 +29,7 @@ std::string IdOr(const std::string& request_id) {
 std::string Roomiest(const Node& node, const std::vector<std::string>& shards) {
   const auto free = [&](const std::string& shard) {
     const auto report = node.registry().Find(shard);
-    return report ? report->statistics.disk_free_bytes() : 0;
+    return report ? health::FullestDisk(report->statistics).free_bytes : 0;
   };
   return *std::ranges::max_element(shards, {}, free);
 }
@@ -48,9 +52,31 @@ absl::Status CheckEmpty(Node& node, const std::string& name, MonotonicTime deadl
   return empty ? absl::OkStatus() : NotEmpty(name, digest);
 }
 
-// Shards do not know names, so a proxy that has not heard of a rename uses the wrong collection. And a replaced collection
-// accepts writes until its shards have dropped it. The rename is committed, so it does not wait long for either.
-void AwaitRename(Node& node, const std::string& to, uint64_t revision, MonotonicTime deadline) {
+// A rename is done when no shard serves the old name, or the collection that has had the new one.
+absl::Status AwaitNameFence(Node& node, const IndexBackend& indexes, const v1::RenameCollectionRequest& request,
+                            const v1::Collection& renamed, MonotonicTime deadline) {
+  const CollectionId id(renamed.id());
+  // The same command has dropped it.
+  const std::optional<CollectionId> replaced = node.Read([&renamed](const State& state) -> std::optional<CollectionId> {
+    for (const State::CollectionEntry* const other : state.UnsettledCollections()) {
+      if (other->record.id() != renamed.id() && other->record.name_revision() == renamed.name_revision())
+        return CollectionId(other->record.id());
+    }
+    return std::nullopt;
+  });
+  const auto await_shards = [&](MonotonicTime until) {
+    return indexes.AwaitShards(id, renamed.schema_revision(), until) &&
+           (!replaced || AwaitDropFence(node, *replaced, until));
+  };
+  if (AwaitShardsFor(node, request.request_id(), deadline, await_shards)) return absl::OkStatus();
+  const std::string why = indexes.Progress(id).value_or(IndexProgress()).waiting;
+  return Unavailable("not all shards know yet that ", request.name(), " is renamed to ", request.to(),
+                     ". The rename is complete when they answer again", why.empty() ? "" : ": ", why);
+}
+
+// Below feature level 21, shards do not know of renames, so a proxy that has not heard of one uses the wrong collection. The
+// rename is committed, so it does not wait long for proxies, or for the shards of a replaced collection.
+void AwaitProxiesOfRename(Node& node, const std::string& to, uint64_t revision, MonotonicTime deadline) {
   const MonotonicTime until = std::min<MonotonicTime>(deadline, node.clock()->Now() + std::chrono::seconds(3));
   node.proxies().AwaitConfirmations(revision, until - node.clock()->Now());
   node.machine().WaitUntil(until, [&](const State& state) {
@@ -76,6 +102,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
   *command.mutable_create_unsharded() = std::move(with_options);
   command.mutable_create_unsharded()->set_name(request.name());
   command.mutable_create_unsharded()->set_writer(request.writer());
+  command.mutable_create_unsharded()->set_step(request.step());
   command.mutable_create_unsharded()->set_unlisted_until_ms(request.unlisted_until_ms());
   command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
@@ -98,7 +125,8 @@ absl::StatusOr<v1::ChunkDigest> DigestOfUnsharded(Node& node, const std::string&
   return SumOf(PartsOf(*report->second, chunk->copy_id(), chunk->range()));
 }
 
-absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const v1::RenameCollectionRequest& request,
+absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const IndexBackend& indexes,
+                                                              const v1::RenameCollectionRequest& request,
                                                               MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.to()));
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
@@ -112,12 +140,17 @@ absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const 
   rename->set_to(request.to());
   rename->set_replace(request.replace());
   rename->set_writer(request.writer());
+  rename->set_step(request.step());
   ExchangeTimes(node, {request.name(), request.to()}, deadline);
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
   ExchangeTimes(node, {request.to()}, deadline);
-  if (request.name() != request.to()) AwaitRename(node, request.to(), result->revision(), deadline);
+  if (result->collection().name_revision() != 0) {
+    TERRANE_RETURN_IF_ERROR(AwaitNameFence(node, indexes, request, result->collection(), deadline));
+  } else if (request.name() != request.to()) {
+    AwaitProxiesOfRename(node, request.to(), result->revision(), deadline);
+  }
   v1::RenameCollectionResponse response;
   *response.mutable_collection() = result->collection();
   return response;
@@ -137,6 +170,7 @@ absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(Node& node, Collect
   auto* shard = command.mutable_shard_collection();
   shard->set_name(request.name());
   shard->set_shard_key(key);
+  PassOnExpectedZones(node, request, shard);
   const bool in_place = by_id && request.split_points().empty() && request.chunks() <= 1;
   if (!in_place) {
     TERRANE_RETURN_IF_ERROR(CheckEmpty(node, request.name(), deadline));

@@ -10,6 +10,7 @@
 namespace terrane::metadata {
 
 class CollectionBackend;
+class IndexBackend;
 class Node;
 
 // Errors as for CreateCollection (collection_frontend.h).
@@ -21,7 +22,9 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
 absl::StatusOr<v1::ChunkDigest> DigestOfUnsharded(Node& node, const std::string& name, MonotonicTime deadline);
 
 // kAlreadyExists: there is a collection with the new name, and the request does not say `replace`.
-absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const v1::RenameCollectionRequest& request,
+// kUnavailable: the rename may be committed, but then a shard does not know it yet.
+absl::StatusOr<v1::RenameCollectionResponse> RenameCollection(Node& node, const IndexBackend& indexes,
+                                                              const v1::RenameCollectionRequest& request,
                                                               MonotonicTime deadline);
 // kFailedPrecondition with NOT_EMPTY: the collection has documents, so it can only be sharded by _id.
 absl::StatusOr<v1::CreateCollectionResponse> ShardCollection(Node& node, CollectionBackend& backend,

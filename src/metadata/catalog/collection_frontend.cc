@@ -7,6 +7,7 @@
 #include "common/base/suggest.h"
 #include "common/limits/collection_name.h"
 #include "metadata/catalog/collection_creation.h"
+#include "metadata/catalog/drop_fence.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/node.h"
 #include "metadata/shard_reports.h"
@@ -70,13 +71,26 @@ absl::Status DropCollection(Node& node, const v1::DropCollectionRequest& request
   auto result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
-  // When the shards have dropped the collection, they refuse requests with old routes. The drop is already committed,
-  // so a shard that is away does it later.
-  const MonotonicTime patience = node.clock()->Now() + std::chrono::seconds(5);
   const CollectionId id(result->collection().id());
-  node.machine().WaitUntil(std::min(deadline, patience),
-                           [id](const State& state) { return state.FindCollection(id) == nullptr; });
-  return absl::OkStatus();
+  // No proxy has ever seen the collection, or the feature level is below 21. A shard that is away drops it later.
+  if (result->collection().name_revision() == 0) {
+    node.machine().WaitUntil(std::min<MonotonicTime>(deadline, node.clock()->Now() + std::chrono::seconds(5)),
+                             [id](const State& state) { return state.FindCollection(id) == nullptr; });
+    return absl::OkStatus();
+  }
+  const auto await_shards = [&node, id](MonotonicTime until) { return AwaitDropFence(node, id, until); };
+  if (AwaitShardsFor(node, request.request_id(), deadline, await_shards)) return absl::OkStatus();
+  return Unavailable("not all shards know yet that ", request.name(), " is dropped. The drop is complete when they ",
+                     "answer again (terrane status names the shard)");
+}
+
+bool AwaitShardsFor(Node& node, const std::string& request_id, MonotonicTime deadline,
+                    const std::function<bool(MonotonicTime)>& await) {
+  constexpr std::chrono::seconds kTurn(2);
+  while (!await(std::min<MonotonicTime>(deadline, node.clock()->Now() + kTurn))) {
+    if (!request_id.empty() || node.clock()->Now() >= deadline || !node.CheckLeader().ok()) return false;
+  }
+  return true;
 }
 
 }  // namespace terrane::metadata

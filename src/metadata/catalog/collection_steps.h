@@ -15,8 +15,9 @@ inline v1::CreateChunkStep CreateStep(const v1::Collection& collection, const v1
   entry->set_token(chunk.token());
   entry->set_collection(collection.name());
   entry->set_shard_key(collection.shard_key());
-  // A collection that its writer creates is closed before any proxy has its routes.
-  const bool closed = collection.write_gate().closed() && collection.write_gate().covers_database();
+  // A collection that its writer or a restore creates is closed before any proxy has its routes.
+  const bool closed = collection.write_gate().closed() &&
+                      (collection.write_gate().covers_database() || !collection.write_gate().closed_by().empty());
   if (!collection.has_options() && !closed) return step;
   v1::SetIndexes& schema = *entry->mutable_schema();
   schema.set_collection_id(collection.id());
@@ -29,12 +30,19 @@ inline v1::CreateChunkStep CreateStep(const v1::Collection& collection, const v1
   return step;
 }
 
+// Whether its copies need an IndexesStep.
+inline bool HasSchemaForShards(const v1::Collection& collection) {
+  return collection.next_index_id() != 0 || collection.has_write_gate() || collection.has_options() ||
+         collection.name_revision() != 0;
+}
+
 inline v1::SetIndexesStep IndexesStep(const v1::Collection& collection, uint32_t copy) {
   v1::SetIndexesStep step;
   auto* set = step.mutable_entry();
   set->set_collection_id(collection.id());
   set->set_copy_id(copy);
   set->set_schema_revision(collection.schema_revision());
+  set->set_name_revision(collection.name_revision());
   *set->mutable_indexes() = collection.indexes();
   if (collection.has_options()) *set->mutable_options() = collection.options();
   if (collection.has_write_gate()) *set->mutable_write_gate() = collection.write_gate();

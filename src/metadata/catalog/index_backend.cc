@@ -89,9 +89,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
           continue;
         }
         const State::CollectionEntry& entry = *state.FindCollection(CollectionId(id));
-        const bool has_schema =
-            entry.record.next_index_id() != 0 || entry.record.has_write_gate() || entry.record.has_options();
-        if (!has_schema || entry.record.state() != v1::Collection::READY) continue;
+        if (!HasSchemaForShards(entry.record) || entry.record.state() != v1::Collection::READY) continue;
         const bool building = std::ranges::any_of(
             entry.record.indexes(), [](const v1::Index& index) { return index.state() == v1::Index::BUILDING; });
         const auto done = done_.find(id);

@@ -55,7 +55,7 @@ absl::Status ReplaceOne(Node& node, const v1::LostChunk& lost) {
     *drop.mutable_entry()->mutable_range() = chunk.range();
     return TellHeir(node, lost.heir(), drop).status();
   }
-  if (!collection.indexes().empty() || collection.has_write_gate() || collection.has_options()) {
+  if (HasSchemaForShards(collection)) {
     const v1::SetIndexesStep indexes = IndexesStep(collection, lost.copy_id());
     TERRANE_ASSIGN_OR_RETURN(const migration::StepAnswer built, TellHeir(node, lost.heir(), indexes));
     if (!std::get<v1::IndexesStatus>(built).settled()) return absl::OkStatus();

@@ -18,6 +18,7 @@
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/catalog/library_upgrade.h"
 #include "metadata/catalog/options_frontend.h"
+#include "metadata/catalog/step_keeper.h"
 #include "metadata/catalog/write_gate_frontend.h"
 #include "metadata/compact_frontend.h"
 #include "metadata/health/check.h"
@@ -64,11 +65,13 @@ absl::Status Fill(absl::StatusOr<T> answer, T* response) {
 class CollectionsService final : public v1::Collections::CallbackService {
  public:
   CollectionsService(Node* node, CollectionBackend* backend, rpc::ChannelPool* pool, Executor* executor)
-      : node_(*node), backend_(*backend), pool_(pool), executor_(executor) {}
+      : node_(*node), backend_(*backend), pool_(pool), executor_(executor), steps_(node, &backend->indexes(), pool) {}
+  StepKeeper& steps() { return steps_; }
 
   grpc::ServerUnaryReactor* Create(grpc::CallbackServerContext* context, const v1::CreateCollectionRequest* request,
                                    v1::CreateCollectionResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      TERRANE_RETURN_IF_ERROR(MakeWay(call, request->name(), /*wants_bare=*/false));
       return Fill(CreateCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
@@ -88,13 +91,15 @@ class CollectionsService final : public v1::Collections::CallbackService {
                                             const v1::CreateUnshardedRequest* request,
                                             v1::CreateCollectionResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      if (request->step() == 0) TERRANE_RETURN_IF_ERROR(MakeWay(call, request->name(), request->writer() == 0));
       return Fill(metadata::CreateUnsharded(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* Rename(grpc::CallbackServerContext* context, const v1::RenameCollectionRequest* request,
                                    v1::RenameCollectionResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
-      return Fill(RenameCollection(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
+      if (!request->replace()) TERRANE_RETURN_IF_ERROR(MakeWay(call, request->to(), /*wants_bare=*/false));
+      return Fill(RenameCollection(node_, backend_.indexes(), *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
   grpc::ServerUnaryReactor* Shard(grpc::CallbackServerContext* context, const v1::ShardCollectionRequest* request,
@@ -148,6 +153,8 @@ class CollectionsService final : public v1::Collections::CallbackService {
                                       const v1::ConfigureCollectionRequest* request,
                                       v1::ConfigureCollectionResponse* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      if (request->create() && request->step() == 0)
+        TERRANE_RETURN_IF_ERROR(MakeWay(call, request->name(), /*wants_bare=*/false));
       return Fill(ConfigureCollection(node_, backend_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }
@@ -159,11 +166,28 @@ class CollectionsService final : public v1::Collections::CallbackService {
     });
   }
 
+  grpc::ServerUnaryReactor* Step(grpc::CallbackServerContext* context, const v1::CatalogStepRequest* request,
+                                 v1::CatalogStepResponse* response) override {
+    return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      return steps_.Serve(*request, response, call.DeadlineOr(kDefaultDeadline));
+    });
+  }
+  // On no worker, so that busy ones end no lease.
+  grpc::ServerUnaryReactor* RenewStep(grpc::CallbackServerContext* context, const v1::RenewStepRequest* request,
+                                      v1::RenewStepResponse*) override {
+    return rpc::RunBlocking(context, nullptr, [=, this](const rpc::Call&) { return steps_.Renew(request->step()); });
+  }
+
  private:
+  absl::Status MakeWay(const rpc::Call& call, const std::string& name, bool wants_bare) {
+    return steps_.MakeWay(name, wants_bare, call.DeadlineOr(kDefaultDeadline));
+  }
+
   Node& node_;
   CollectionBackend& backend_;
   rpc::ChannelPool* const pool_;
   Executor* const executor_;
+  StepKeeper steps_;
 };
 
 class ClusterRpc final : public v1::Cluster::CallbackService {
@@ -363,8 +387,10 @@ class ClusterRpc final : public v1::Cluster::CallbackService {
       if (request->has_expected()) command.mutable_set_setting()->set_expected(request->expected());
       command.mutable_set_setting()->set_name(request->name());
       command.mutable_set_setting()->set_value(request->value());
+      TERRANE_RETURN_IF_ERROR(CheckOtherSettings(*request));
+      *command.mutable_set_setting()->mutable_others() = request->others();
       const bool concerns_proxies = travels_with_routes && node_.Read([&](const State& state) {
-        return state.Setting(request->name()) != request->value();
+        return state.Setting(request->name()) != request->value() || !request->others().empty();
       });
       TERRANE_ASSIGN_OR_RETURN(v1::CommandResult result,
                                node_.Commit(std::move(command), call.DeadlineOr(kDefaultDeadline)));
@@ -438,6 +464,7 @@ class ClusterService::Impl {
   void Start() {
     balancer_.Start();
     node_loop_.Start();
+    collections_.steps().Start();
     cluster_.health().Start();
   }
   void WriteMetrics(metrics::Page* page) {
@@ -454,6 +481,7 @@ class ClusterService::Impl {
     cluster_.health().Stop();
     balancer_.Stop();
     node_loop_.Stop();
+    collections_.steps().Stop();
     beats_.Stop();
     executor_.Stop();
     slow_.Stop();

@@ -141,6 +141,10 @@ uint32_t Transition::ReplacementOf(uint32_t id) const {
 
 void Transition::NoteNameChange(const v1::Collection& collection, v1::NameChange change) {
   if (!ServesStreams() || collection.entries_of() != 0) return;
+  if (state_.feature_level() >= kVersion03Level) {
+    state_.former_collections_.Note(collection, state_.collections_[collection.id()].chunks, change, Change(), now_ms_,
+                                    &out_.delta);
+  }
   std::deque<v1::NameChange>& changes = state_.name_changes_;
   const uint64_t last = changes.empty() ? state_.names_known_after_ : changes.back().hybrid_time();
   change.set_hybrid_time(std::max(hybrid_time_, last + 1));
@@ -180,6 +184,12 @@ void Transition::Drop(uint32_t id, Ending ending) {
     change.set_resharded(ending == Ending::kReplaced && IsBeingResharded(collection));
     change.set_database_ended(ending == Ending::kDroppedWithDatabase);
     NoteNameChange(collection, std::move(change));
+  }
+  // A proxy that does not hear of this would continue to write. The shards refuse that already for a replaced collection.
+  if (state_.feature_level() >= kVersion03Level) {
+    const bool takes_writes = collection.state() == v1::Collection::READY && ending != Ending::kReplaced;
+    collection.set_name_revision(takes_writes ? Change() : 0);
+    if (takes_writes) collection.set_schema_revision(collection.name_revision());
   }
   collection.set_state(v1::Collection::DROPPING);
   const auto name = state_.names_.find(collection.name());

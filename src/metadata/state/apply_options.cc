@@ -26,6 +26,12 @@ bool KeepsKind(const v1::MetadataCommand::ConfigureCollection& command, const v1
                                : next.has_time_series() != command.time_indexes().empty();
 }
 
+// Whether a proxy that still has the old options would read or write other documents.
+bool ProxiesMustKnow(const v1::CollectionOptions& old, const v1::CollectionOptions& next) {
+  return next.collation() != old.collation() || next.has_time_series() != old.has_time_series() ||
+         next.view_on() != old.view_on() || next.pipeline() != old.pipeline();
+}
+
 }  // namespace
 
 absl::Status Transition::RefuseView(const v1::Collection& collection, std::string_view refused) {
@@ -137,6 +143,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
       return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                     StrCat(next.name(), " is being sharded; change its options afterwards"));
     next.set_schema_revision(Change());
+    if (state_.feature_level() >= kVersion03Level && ProxiesMustKnow(entry->record.options(), next.options()))
+      next.set_name_revision(next.schema_revision());
   }
   v1::SchemaChange change;
   *change.mutable_options() = command.options();

@@ -3,6 +3,7 @@
 #include "document/builder.h"
 #include "document/shard_key.h"
 #include "metadata/state/transition.h"
+#include "metadata/state/zone_checks.h"
 
 namespace terrane::metadata {
 
@@ -82,6 +83,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   NoteNameChange(record, std::move(change));
   state_.names_.erase(record.name());
   record.set_name(command.to());
+  if (state_.feature_level() >= kVersion03Level) {
+    record.set_name_revision(Change());
+    record.set_schema_revision(record.name_revision());
+  }
   state_.names_[record.name()] = record.id();
   *out_.delta.add_collections() = record;
   out_.collections.push_back(record.id());
@@ -112,6 +117,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is being sharded already"));
   }
+  TERRANE_RETURN_IF_ERROR(CheckExpectedZones(record, command));
   if (in_place) {
     Change();
     record.clear_unsharded();

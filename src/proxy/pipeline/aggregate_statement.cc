@@ -23,6 +23,7 @@
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
 #include "proxy/read/read_statements.h"
+#include "proxy/route/replaced.h"
 
 namespace terrane::proxy {
 namespace {
@@ -138,14 +139,25 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   // Runs on the thread of the request, so it only asks for the first page.
   void Begin() {
     if (writer_ != nullptr) writer_->Open(UntilWritten());
+    if (std::vector<NamedView> views = reads_->ViewsReadBy(pipeline_); !views.empty())
+      return AwaitViews(std::move(views));
     if (writer_ != nullptr || pipeline_.makes_documents() || reads_view()) return context_.strand->StepAgain();
     Step();
+  }
+
+  void AwaitViews(std::vector<NamedView> views) {
+    waits_for_views_ = true;
+    WhenEnded(ConfirmViews(environment().calls, std::move(views), context_.read, context_.deadline()),
+              context_.strand->Await([this](const absl::Status& status) {
+                waits_for_views_ = false;
+                error_.Update(status);
+              }));
   }
 
   void Step() {
     if (context_.strand->is_overloaded() && flow_)
       error_.Update(Unavailable("too many requests are waiting here; try again"));
-    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_) error_.Update(Produce());
+    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_ && !waits_for_views_) error_.Update(Produce());
     if (!error_.ok()) flow_.reset();
     if (!flow_) memory_.Force(0);
     if (!waits_for_client_ && (flow_ || waits_for_writer_) && Now() - last_answer_ > kSignOfLife) Answer();
@@ -156,6 +168,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     // The error loses its reason. Clients send a request again if that says that it was not begun.
     if (has_merged_ && (absl::IsUnavailable(error_) || absl::IsDeadlineExceeded(error_)))
       error_ = MakeStatus(error_.code(), "a part of the results may be written: ", MessageOf(error_));
+    // With this reason, the proxy would begin again.
+    if (has_given_results_ && IsCollectionReplaced(error_)) error_ = Unavailable(MessageOf(error_));
     error_.ok() ? stream_->WriteAndFinish(std::move(answer_), error_) : stream_->Finish(error_);
   }
 
@@ -215,6 +229,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   // An answer without documents shows that the pipeline is still running.
   void Answer() {
     if (writer_ == nullptr) bytes_ = 0;
+    has_given_results_ = has_given_results_ || !answer_.documents.empty();
     last_answer_ = Now();
     waits_for_client_ = true;
     const auto write = [this](std::function<void(bool)> written) {
@@ -256,6 +271,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   int64_t bytes_ = 0;
   bool waits_for_client_ = false;
   bool waits_for_writer_ = false;
+  bool waits_for_views_ = false;
+  bool has_given_results_ = false;
   bool has_merged_ = false;
   bool is_closing_ = false;
   absl::Status error_;

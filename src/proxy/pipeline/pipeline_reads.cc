@@ -1,5 +1,6 @@
 #include "proxy/pipeline/pipeline_reads.h"
 
+#include <algorithm>
 #include <chrono>
 #include <optional>
 #include <utility>
@@ -17,6 +18,7 @@
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/transaction/transaction.h"
+#include "proxy/within_rights.h"
 
 namespace terrane::proxy {
 namespace {
@@ -134,6 +136,24 @@ void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeli
     context_.statement.plans->SetMergeStages(merge.StepNames());
 }
 
+std::vector<NamedView> PipelineReads::ViewsReadBy(const query::Pipeline& whole) {
+  const std::string_view database = access::DatabaseIn(context_.collection);
+  const OpenCollection* const own = context_.statement.collection.get();
+  std::vector<std::string> names = whole.OtherCollections();
+  if (own != nullptr && own->is_view()) names.push_back(context_.collection.substr(database.size() + 1));
+  if (views_ == nullptr && !names.empty()) views_ = context_.statement.environment->calls->table->Get();
+  std::vector<NamedView> views;
+  for (size_t i = 0; i < names.size(); ++i) {
+    const routing::CollectionRoutes* const routes = views_->FindCollection(StrCat(database, ".", names[i]));
+    if (routes == nullptr || routes->options == nullptr || !routes->options->has_view_on() ||
+        std::ranges::count(views, routes->id, &NamedView::id) > 0)
+      continue;
+    views.push_back({routes->id, routes->name_revision});
+    names.insert(names.end(), routes->options->reads().begin(), routes->options->reads().end());
+  }
+  return views;
+}
+
 void PipelineReads::BeginTurn() {
   turn_ends_ = context_.statement.clock().Now() + kPipelineTurn;
   has_paused_ = false;
@@ -161,9 +181,12 @@ void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   if (known == known_.end()) return Open(reading);
   StatementContext statement = context_.statement;
   statement.collection = known->second.collection;
+  statement.follows_collection = known->second.has_answered;
   absl::Status status;
   if (statement.collection != nullptr && statement.collection->is_view()) {
-    status = Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again");
+    status = rpc::WithReason(
+        Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again"),
+        v1::ErrorDetail::COLLECTION_REPLACED);
   } else if (statement.collection != nullptr) {
     if (!reading->lookup && BeginLookup(statement, reading)) return;
     const std::optional<query::SortedRead>& sorted = reading->sorted;
@@ -210,7 +233,8 @@ void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
     known_.try_emplace(reading->collection, Known{.collection = collection.value_or(nullptr)});
     Request(reading);
   };
-  context_.statement.environment->catalog->Open(name, context_.deadline(), context_.strand->Await(opened));
+  context_.statement.environment->catalog->OpenFor(context_.statement.caller, name, context_.deadline(),
+                                                   context_.strand->Await(opened));
 }
 
 // Hints and explain are about the pipeline's own collection.
@@ -232,7 +256,7 @@ absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Readin
   const auto shared = std::make_shared<const std::string>();
   for (const KeyRange& range : keys.ranges) pieces.push_back({range, "", shared});
   v1::ShardAggregateRequest request;
-  request.set_pipeline(reading->part.ToBson());
+  TERRANE_ASSIGN_OR_RETURN(*request.mutable_pipeline(), VisiblePart(statement, reading->part));
   *request.mutable_read() = context_.read;
   *request.mutable_search() = OptionsFor(reading->collection);
   if (!IsOfStatement(reading->collection) || !ignores_order_of_fields_)
@@ -251,7 +275,7 @@ absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const 
   TERRANE_ASSIGN_OR_RETURN(FilterPlan keys, PlanFilter(statement.collection->pattern, read.filter, read.now_ms));
   if (reading->lookup) reading->lookup->Narrow(&keys);
   v1::ShardSortedRequest request;
-  request.set_filter(read.filter);
+  request.set_filter(VisibleMatches(statement, read.filter));
   request.set_now_ms(read.now_ms);
   request.set_sort(read.sort);
   request.set_skip(read.skip);
@@ -308,13 +332,21 @@ void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
   reading->walk.reset();
   reading->lookup.reset();
-  if (IsCollectionReplaced(status)) {  // before the first page
-    known_.erase(reading->collection);
-    return Request(reading);
-  }
   const bool is_own = IsOfStatement(reading->collection);
   const auto known = known_.find(reading->collection);
   const bool has_answered = known != known_.end() && known->second.has_answered;
+  if (IsCollectionReplaced(status)) {  // before the first page
+    const bool has_lost_name =
+        known != known_.end() && known->second.collection != nullptr &&
+        !context_.statement.environment->calls->table->Get()->IsReplaced(known->second.collection->id);
+    // The plan rests on the options of the statement's collection, so the whole statement begins again.
+    if (has_lost_name && is_own && !has_answered) {
+      reading->end = status;
+      return;
+    }
+    if (!has_lost_name || !has_answered) known_.erase(reading->collection);
+    return Request(reading);
+  }
   if (!is_own && IsNoSuchCollection(status) && !has_answered && !std::exchange(reading->is_reopened, true)) {
     // The routes were old. They are newer now.
     known_.erase(reading->collection);

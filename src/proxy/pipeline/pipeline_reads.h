@@ -9,6 +9,7 @@
 
 #include "document/pipeline/flow.h"
 #include "proxy/pipeline/pipeline_context.h"
+#include "proxy/pipeline/view_check.h"
 
 namespace terrane::proxy {
 
@@ -28,6 +29,8 @@ class PipelineReads final : public query::FlowHost {
   int64_t Examined() const override { return *examined_; }
   bool WantsPause() override;
 
+  // The views that the pipeline reads, directly or through others. Call it before the first pull.
+  std::vector<NamedView> ViewsReadBy(const query::Pipeline& whole);
   // Call it before each series of pulls.
   void BeginTurn();
   // Call it after kWaiting, when more results are wanted. Requests the pages for which the flow waits, and sees to the

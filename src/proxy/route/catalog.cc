@@ -24,6 +24,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
   collection->id = routes.id;
   collection->unsharded = routes.unsharded;
   collection->replaces = routes.replaces;
+  collection->name_revision = routes.name_revision;
   if (!routes.shard_key.empty()) {
     auto pattern = document::ShardKeyPattern::Parse(routes.shard_key);
     if (!pattern.ok())
@@ -84,8 +85,8 @@ absl::StatusOr<std::string> OpenCollection::FilterOf(v1::DocumentFormat format, 
   return document::Collation::PinWithin(collation.InFilter(*bson), icu);
 }
 
-void Catalog::Open(std::string_view name, MonotonicTime deadline,
-                   std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then) {
+void Catalog::OpenFor(const frames::Call* caller, std::string_view name, MonotonicTime deadline,
+                      std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then) {
   if (name.empty()) return then(InvalidArgument("no collection is named; expected database.collection"));
   // Refuse long names at once. The search for similar names would take long, and all other calls would wait for it.
   if (name.size() > kMaxCollectionNameBytes) {
@@ -95,8 +96,7 @@ void Catalog::Open(std::string_view name, MonotonicTime deadline,
   auto known = Known(name);
   if (!known.ok() || *known != nullptr) return then(std::move(known));
   // The collection may be newer than this proxy's routes, so fetch them again.
-  refresher_->Refresh(deadline, [this, name = std::string(name),
-                                 then = std::move(then)](const absl::Status& refreshed) {
+  auto look_again = [this, name = std::string(name), then = std::move(then)](const absl::Status& refreshed) {
     auto known = Known(name);
     if (!known.ok() || *known != nullptr) return then(std::move(known));
     if (!refreshed.ok()) {
@@ -107,7 +107,10 @@ void Catalog::Open(std::string_view name, MonotonicTime deadline,
     then(NoSuchCollection(name, map->collection_count() <= kMostHintedCollections
                                     ? map->CollectionNames()
                                     : map->CollectionNames(name.substr(0, name.find('.')))));
-  });
+  };
+  if (caller != nullptr && caller->waivers().newest_names)
+    return refresher_->RefreshUnlessAway(deadline, std::move(look_again));
+  refresher_->Refresh(deadline, std::move(look_again));
 }
 
 absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(std::string_view name) {
@@ -130,7 +133,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> Catalog::Known(const routi
     if (it != open_.end() && it->second->unsharded == routes->unsharded && it->second->options == routes->options &&
         it->second->definitions == routes->indexes && it->second->spread == routes->spread &&
         it->second->global_definitions == routes->global_indexes && it->second->icu == map.request_settings().icu() &&
-        (it->second->without_key != nullptr) == may_waive_key)
+        it->second->name_revision == routes->name_revision && (it->second->without_key != nullptr) == may_waive_key)
       return it->second;
   }
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<const OpenCollection> collection, OpenRoutes(*routes, map, may_waive_key));

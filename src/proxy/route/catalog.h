@@ -15,6 +15,7 @@
 #include "document/collation.h"
 #include "document/index/index_key.h"
 #include "document/shard_key.h"
+#include "net/frames/call.h"
 #include "proxy/route/route_refresher.h"
 
 namespace terrane::proxy {
@@ -47,8 +48,14 @@ struct OpenCollection {
   bool spread = false;
   std::shared_ptr<const std::vector<v1::Index>> global_definitions{};  // as in CollectionRoutes
   std::vector<std::shared_ptr<const OpenGlobalIndex>> global_indexes{};
+  uint64_t name_revision = 0;  // as in v1::Collection
 
   bool looks_unsharded() const { return unsharded || spread; }
+  // Whether the name means in this map what it meant when the collection was opened.
+  bool HasItsNameIn(const routing::ChunkMap& map) const {
+    const routing::CollectionRoutes* const now = map.FindCollection(id);
+    return now != nullptr && now->name_revision == name_revision;
+  }
   // False: this proxy cannot make the entries of all.
   bool KnowsGlobalIndexes() const {
     return global_definitions == nullptr || global_definitions->size() == global_indexes.size();
@@ -79,7 +86,12 @@ class Catalog {
   //   kNotFound NO_SUCH_COLLECTION  there is no such collection
   //   kUnavailable                  it is not known here, and the metadata service does not answer
   void Open(std::string_view name, MonotonicTime deadline,
-            std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then);
+            std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then) {
+    OpenFor(nullptr, name, deadline, std::move(then));
+  }
+  // The same. But if the caller waives the newest names, an unknown one is missing while the service is away.
+  void OpenFor(const frames::Call* caller, std::string_view name, MonotonicTime deadline,
+               std::function<void(absl::StatusOr<std::shared_ptr<const OpenCollection>>)> then);
   // Null if it is not known here.
   absl::StatusOr<std::shared_ptr<const OpenCollection>> Known(CollectionId id);
 
@@ -96,7 +108,7 @@ class Catalog {
   RouteRefresher* const refresher_;
   std::shared_mutex mutex_;
   // By id, because ids are never used again and shard keys never change. An entry is replaced when its collection is
-  // sharded or gets other options or indexes. Entries of dropped collections stay; they are few and small.
+  // sharded or renamed, or gets other options or indexes. Entries of dropped collections stay; they are few and small.
   std::map<CollectionId, std::shared_ptr<const OpenCollection>> open_;
 };
 

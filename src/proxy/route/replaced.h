@@ -1,4 +1,5 @@
-// The errors of statements whose collection has got another shard key (docs/operations/resharding.md).
+// The errors of statements whose collection has got another shard key (docs/operations/resharding.md), or has lost its name
+// (docs/internals/names.md).
 #pragma once
 
 #include "common/base/status.h"
@@ -10,6 +11,19 @@ namespace terrane::proxy {
 inline absl::Status CollectionReplaced() {
   return rpc::WithReason(Unavailable("the collection was sharded meanwhile; send the request again"),
                          v1::ErrorDetail::COLLECTION_REPLACED);
+}
+
+// The same, after a rename or a drop. No attempt of the request that ends with it has had an effect.
+inline absl::Status NameIsOutdated() {
+  return rpc::WithReason(
+      Unavailable("the collection was renamed, dropped or changed meanwhile; send the request again"),
+      v1::ErrorDetail::COLLECTION_REPLACED);
+}
+
+// The write must not be planned again, because it would then run a second time, in another collection.
+inline absl::Status RenamedWithoutAnswer() {
+  return rpc::WithReason(Unavailable("a shard has not answered, and the collection was renamed meanwhile"),
+                         v1::ErrorDetail::OUTCOME_UNKNOWN);
 }
 
 inline bool IsCollectionReplaced(const absl::Status& status) {

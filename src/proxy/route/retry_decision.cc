@@ -28,6 +28,8 @@ NextMove Decide(const absl::Status& status, const std::optional<ErrorDetail>& de
   switch (detail ? detail->reason() : ErrorDetail::UNKNOWN) {
     case ErrorDetail::STALE_ROUTE:
       return detail->has_route() && detail->route().copy_id() != 0 ? NextMove::kLearnRoute : NextMove::kRefreshRoute;
+    case ErrorDetail::STALE_NAME:
+      return NextMove::kRefreshRoute;
     case ErrorDetail::CHUNK_FENCED:
       return NextMove::kHold;
     case ErrorDetail::ROUTE_AHEAD:
@@ -52,6 +54,7 @@ NextMove Decide(const absl::Status& status, const std::optional<ErrorDetail>& de
 bool MayBeApplied(const absl::Status& status, const std::optional<ErrorDetail>& detail) {
   switch (detail ? detail->reason() : ErrorDetail::UNKNOWN) {
     case ErrorDetail::STALE_ROUTE:
+    case ErrorDetail::STALE_NAME:
     case ErrorDetail::CHUNK_FENCED:
     case ErrorDetail::ROUTE_AHEAD:
     case ErrorDetail::NOT_LEADER:

@@ -112,6 +112,7 @@ absl::Status EvaluatedCall::AddChanges() {
     author.set_name(NameOf(transaction_.id_));
     if (transaction_.knows_version_02_) changes.TellWrites(std::move(author));
   }
+  changes.NoteName(collection_, name_revision);
   if (response.has_validated_revision()) changes.NoteValidation(collection_, response.validated_revision());
   // The requests of older levels do not return the values.
   changes.NoteEntries(collection_,
@@ -145,10 +146,12 @@ absl::Status EvaluatedCall::End(absl::Status status) {
     status = NameTooOldShard(status, "transactions");
     if (absl::IsNotFound(status) && transaction_.time() != 0)
       status = rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
-    if (IsCollectionReplaced(status))
-      status = rpc::SnapshotUnavailable("a collection was resharded after the transaction began");
+    // Before the snapshot, a statement can look for its collection again.
+    if (IsCollectionReplaced(status) &&
+        (transaction_.time() != 0 || transaction_.environment_.calls->table->Get()->IsReplaced(collection_)))
+      status = rpc::SnapshotUnavailable("a collection was dropped, renamed or resharded after the transaction began");
     // A read may fail only because its cursor was closed. Before the snapshot, a dropped collection is just a missing one.
-    if (write_ && !absl::IsNotFound(status)) transaction_.Fail(status);
+    if (write_ && !absl::IsNotFound(status) && !IsCollectionReplaced(status)) transaction_.Fail(status);
   }
   transaction_.shard_calls_.Pass();
   return status;

@@ -36,6 +36,7 @@ class EvaluatedCall {
 
   v1::ShardEvaluateRequest request;
   v1::ShardEvaluateResponse response;
+  uint64_t name_revision = 0;  // of the route in `request`
 
  private:
   void AddOwnChanges(const std::string& shard, const routing::DocumentNames& names)

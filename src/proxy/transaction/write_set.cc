@@ -168,6 +168,7 @@ void WriteSet::Clear() {
   retries_.clear();
   validated_.clear();
   with_entries_.clear();
+  names_.clear();
   steps_.clear();
   documents_.clear();
   document_bytes_ = other_bytes_ = bytes_of_writes_ = most_bytes_of_writes_ = 0;

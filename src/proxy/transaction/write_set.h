@@ -72,6 +72,8 @@ class WriteSet {
   void AddGuard(Key key) { documents_[std::move(key)].versions = {{++step_, ""}}; }
   // The statements have added the entries of the global indexes that this revision of the schema has.
   void NoteEntries(CollectionId collection, uint64_t revision);
+  // A statement has found the collection under this v1::Collection::name_revision. After a later one, the commit is refused.
+  void NoteName(CollectionId collection, uint64_t revision) { names_.try_emplace(collection, revision); }
   // See v1::WriteGate.
   void SetWriter(CollectionId collection, uint64_t writer) { writer_ = {collection, writer}; }
   // A statement has checked its changes against this revision of the schema. If there is a newer one, the commit checks again.
@@ -152,6 +154,7 @@ class WriteSet {
   std::map<Key, std::set<std::string>> retries_;   // of documents that have changed their shard key, by the new one
   std::map<CollectionId, uint64_t> validated_;     // the least revision
   std::map<CollectionId, uint64_t> with_entries_;  // the same
+  std::map<CollectionId, uint64_t> names_;         // the same
   std::pair<CollectionId, uint64_t> writer_;
   std::string first_retry_;
   std::multiset<Step> pinned_;

@@ -68,6 +68,8 @@ void WriteSet::AddTo(const routing::ChunkMap& map, const Piece& piece,
         part.set_validated_revision(validated->second);
       if (const auto revision = with_entries_.find(collection); revision != with_entries_.end())
         part.set_entries_revision(revision->second);
+      // The entries of global indexes have no name that could change.
+      if (const auto name = names_.find(collection); name != names_.end()) part.set_name_revision(name->second);
       if (collection == writer_.first) part.set_writer(writer_.second);
       if (author_ && batch_ == 0) *part.mutable_author() = *author_;
     }

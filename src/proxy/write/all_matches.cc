@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "net/rpc/part_status.h"
+#include "proxy/route/replaced.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
 #include "proxy/write/statement_token.h"
@@ -20,6 +21,10 @@ void AddCountsOfPage(const v1::RetryRecord& counts, v1::RetryRecord* sum) {
   sum->set_matched(sum->matched() + counts.matched());
   sum->set_modified(sum->modified() + counts.modified());
   sum->set_deleted(sum->deleted() + counts.deleted());
+}
+
+absl::Status CollectionHasLeft() {
+  return rpc::WithReason(NotFound("the collection was dropped or renamed"), v1::ErrorDetail::NO_SUCH_COLLECTION);
 }
 
 class Sweep {
@@ -49,6 +54,9 @@ class Sweep {
     for (const Task<bool>& one : running) co_await one;
     absl::Status status;
     for (auto& [shard, walk] : walks) status.Update(Collect(&walk, progress));
+    // The statement must not begin again in the collection that has the name now.
+    if (has_begun_ && IsCollectionReplaced(status) && !context_.Map()->IsReplaced(context_.collection->id))
+      co_return CollectionHasLeft();
     if (!status.ok() || !progress->left.empty() || !write_.statement.upsert() || progress->counts.matched() > 0)
       co_return status;
     Write upsert = write_;
@@ -144,12 +152,13 @@ class Sweep {
     co_return absl::OkStatus();
   }
 
+  // Below feature level 21, shards do not refuse the next page after a rename.
   absl::Status CheckName() const {
     const auto map = context_.Map();
     const routing::CollectionRoutes* const routes = map->FindCollection(context_.collection->id);
     if (context_.needed_name.empty() || routes == nullptr || routes->name == context_.needed_name)
       return absl::OkStatus();
-    return rpc::WithReason(NotFound("the collection was renamed"), v1::ErrorDetail::NO_SUCH_COLLECTION);
+    return CollectionHasLeft();
   }
 
   void FillPage(const std::deque<WalkPiece>& pieces, size_t most, ShardWrite* page) const {

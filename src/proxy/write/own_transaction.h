@@ -42,7 +42,10 @@ class OwnTransaction {
     has_claims_ = !options.claims.empty();
     attempt_ = environment_.transactions->Unlisted(std::move(options));
     attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
-    attempt_->WithChanges([this](WriteSet& changes) { changes.SetWriter(inside_.collection->id, inside_.writer); });
+    attempt_->WithChanges([this](WriteSet& changes) {
+      changes.SetWriter(inside_.collection->id, inside_.writer);
+      changes.NoteName(inside_.collection->id, inside_.collection->name_revision);
+    });
     call_.Attach(attempt_->ForCall());
     co_return co_await Callback<bool>(
         [&](auto then) { attempt_->ClaimAtContested([then](const absl::Status&) { then(true); }); });

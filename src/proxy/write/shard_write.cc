@@ -8,8 +8,18 @@
 #include "net/rpc/part_status.h"
 #include "proxy/adapters/older_shards.h"
 #include "proxy/global/take_values.h"
+#include "proxy/route/replaced.h"
 
 namespace terrane::proxy {
+namespace {
+
+bool IsRenamedWithoutAnswer(const absl::Status& status, const CallScope& scope, const routing::ChunkMap& map) {
+  if (rpc::ReasonOf(status) != v1::ErrorDetail::OUTCOME_UNKNOWN || !scope.name_revision) return false;
+  const routing::CollectionRoutes* const now = map.FindCollection(scope.collection);
+  return now != nullptr && now->name_revision != scope.name_revision;
+}
+
+}  // namespace
 
 v1::RetryId WriteContext::RetryOf(const v1::WriteStatement& statement) const {
   v1::RetryId retry;
@@ -46,6 +56,10 @@ Task<absl::StatusOr<bool>> ShardWrite::Send() {
   call->request.Swap(&request);
   call->response.Swap(&response);
   maybe_applied = call->maybe_applied();
+  // Before a list runs in another collection, it looks for its retry records in the renamed one.
+  if (!was_sent.ok() && !request.session().empty() &&
+      IsRenamedWithoutAnswer(was_sent.status(), scope, *calls->table->Get()))
+    co_return NameIsOutdated();
   if (was_sent.value_or(false) && response.results_size() != request.statements_size())
     co_return Internal("the shard has returned a wrong number of results");
   const auto takes_values = [](const v1::WriteResult& result) { return !result.taken().empty(); };

@@ -87,6 +87,7 @@ absl::Status Expiry::Expire(const OwnedChunk& chunk, const std::string& filter, 
     route->set_collection_id(chunk.collection.value());
     route->set_copy_id(chunk.copy.value());
     route->set_token(chunk.token.value());
+    route->set_name_revision(PresentNameRevision(core_, chunk.copy));
     *route->mutable_range() = ToProto(chunk.range);
     v1::WriteStatement& statement = *call->request.add_statements();
     statement.set_kind(v1::WriteStatement::DELETE);

@@ -11,6 +11,7 @@
 #include "migration/transfer/background.h"
 #include "migration/transfer/pacer.h"
 #include "net/rpc/transaction_errors.h"
+#include "shard/state/name_fence.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
@@ -65,7 +66,8 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   std::shared_ptr<const IndexesOfCopy> known = core_.applier->IndexesOf(copy);
   if (MustSet(known.get(), entry)) {
     TERRANE_RETURN_IF_ERROR(CheckCanEnforce(entry));
-    if (core_.proposer->ChangesValidator(entry) && WaitsForWriters(entry))
+    const bool changes_name = entry.name_revision() > NameRevisionOf(known.get());
+    if ((changes_name || core_.proposer->ChangesValidator(entry)) && WaitsForWriters(entry))
       return Unavailable("the new schema waits for open transactions");
     v1::ShardEntry logged;
     *logged.mutable_set_indexes() = entry;
@@ -76,10 +78,7 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
     known = core_.applier->IndexesOf(copy);
     if (known == nullptr) return Unavailable("the copy is no longer on this shard");
   }
-  const auto is_filling = [](const v1::Index& index) { return index.global().stage() == v1::GlobalIndex::FILLING; };
-  // A transaction that has passed the gate or an earlier schema with its Prepare changes its documents later.
-  if (known != nullptr && (std::ranges::any_of(entry.indexes(), is_filling) || known->write_gate.closed() ||
-                           known->validator != nullptr || !known->validator_problem.ok()))
+  if (known != nullptr && MustOutlastPrepared(*known, entry))
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
   v1::IndexesStatus status = StatusOfIndexes(known.get(), entry);
   status.set_documents(SizeOfCopy(*core_.store, *core_.applier->View(), copy).count);

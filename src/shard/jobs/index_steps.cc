@@ -180,8 +180,15 @@ std::optional<double> IndexSteps::Progress() const {
 }
 
 bool MustSet(const IndexesOfCopy* known, const v1::SetIndexes& entry) {
-  if (known == nullptr) return !entry.indexes().empty() || entry.has_write_gate() || entry.has_options();
-  return known->schema_revision < entry.schema_revision();
+  if (known != nullptr) return known->schema_revision < entry.schema_revision();
+  return !entry.indexes().empty() || entry.has_write_gate() || entry.has_options() || entry.name_revision() != 0;
+}
+
+bool MustOutlastPrepared(const IndexesOfCopy& known, const v1::SetIndexes& entry) {
+  const auto is_filling = [](const v1::Index& index) { return index.global().stage() == v1::GlobalIndex::FILLING; };
+  if (known.name_revision != 0) return true;
+  return std::ranges::any_of(entry.indexes(), is_filling) || known.write_gate.closed() || known.validator != nullptr ||
+         !known.validator_problem.ok();
 }
 
 v1::IndexesStatus StatusOfIndexes(const IndexesOfCopy* known, const v1::SetIndexes& entry) {

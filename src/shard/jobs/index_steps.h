@@ -67,6 +67,9 @@ class IndexSteps {
 
 // Whether the copy must get these indexes by an entry of the log. `known` may be null.
 bool MustSet(const IndexesOfCopy* known, const terrane::v1::SetIndexes& entry);
+// Whether the entry holds only when the transactions have ended that the copy has prepared before it. They have passed the earlier
+// name, gate or schema, and change their documents later.
+bool MustOutlastPrepared(const IndexesOfCopy& known, const terrane::v1::SetIndexes& entry);
 
 // How far the copy is, without the numbers of documents. `known` may be null: the copy has no indexes.
 terrane::v1::IndexesStatus StatusOfIndexes(const IndexesOfCopy* known, const terrane::v1::SetIndexes& entry);

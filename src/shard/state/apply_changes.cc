@@ -7,11 +7,20 @@
 #include "document/builder.h"
 #include "migration/ownership/convert.h"
 #include "shard/state/applier.h"
+#include "shard/state/name_fence.h"
 #include "shard/state/write_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 using replication::ApplyResult;
+namespace {
+
+absl::Status CheckNameAndGate(const IndexesOfCopy* copy, const v1::WriteEntry& write) {
+  TERRANE_RETURN_IF_ERROR(CheckNameFence(NameRevisionOf(copy), write.name_revision()));
+  return CheckWriteGate(copy, write.writer());
+}
+
+}  // namespace
 
 absl::Status Applier::ErrorOfEffects(Position position, const absl::Status& problem) const {
   if (problem.ok()) return problem;
@@ -43,7 +52,7 @@ absl::Status Applier::AdmitWrite(Position position, const EntryEffects& effects,
   const v1::WriteEntry& write = effects.entry.write();
   TERRANE_RETURN_IF_ERROR(AdmitPart(position, write, effects, 0, result));
   if (result->status.ok() || absl::IsAlreadyExists(result->status)) {
-    absl::Status passes = CheckWriteGate(indexes_.Find(CopyId(write.copy_id())), write.writer());
+    absl::Status passes = CheckNameAndGate(indexes_.Find(CopyId(write.copy_id())), write);
     if (!passes.ok()) result->status = std::move(passes);
   }
   return absl::OkStatus();
@@ -54,9 +63,9 @@ absl::Status Applier::AdmitParts(Position position, const google::protobuf::Repe
   size_t number = 0;
   for (const v1::WriteEntry& part : parts) {
     TERRANE_RETURN_IF_ERROR(AdmitPart(position, part, effects, number++, result));
-    // A closed collection still stores that a transaction is aborted.
+    // A closed or renamed collection still stores that a transaction is aborted.
     if (result->status.ok() && std::ranges::any_of(part.changes(), WritesDocument))
-      result->status = CheckWriteGate(indexes_.Find(CopyId(part.copy_id())), part.writer());
+      result->status = CheckNameAndGate(indexes_.Find(CopyId(part.copy_id())), part);
     if (!result->status.ok()) return absl::OkStatus();
   }
   return absl::OkStatus();

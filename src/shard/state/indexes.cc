@@ -232,6 +232,7 @@ v1::CopyIndexes IndexesOfCopy::Save() const {
   record.set_collection_id(collection.value());
   record.set_schema_revision(schema_revision);
   record.set_prefixes(prefixes);
+  record.set_name_revision(name_revision);
   if (options.ByteSizeLong() > 0) *record.mutable_options() = options;
   if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
   for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
@@ -253,6 +254,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   indexes->collection = CollectionId(stored.collection_id());
   indexes->schema_revision = stored.schema_revision();
   indexes->write_gate = stored.write_gate();
+  indexes->name_revision = stored.name_revision();
   indexes->prefixes = stored.prefixes();
   indexes->SetOptions(stored.options());
   for (const v1::CopyIndex& one : stored.indexes()) {
@@ -341,6 +343,7 @@ absl::StatusOr<EntryResult> Indexes::ApplySet(const v1::SetIndexes& entry, Posit
   indexes.collection = CollectionId(entry.collection_id());
   indexes.schema_revision = entry.schema_revision();
   indexes.write_gate = entry.write_gate();
+  indexes.name_revision = entry.name_revision();
   indexes.SetOptions(entry.options());
   indexes.indexes = std::move(next);
   return Done(Outcome::kApplied, position);

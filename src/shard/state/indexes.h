@@ -147,6 +147,7 @@ struct IndexesOfCopy {
   uint64_t schema_revision = 0;
   std::vector<CopyIndex> indexes;
   terrane::v1::WriteGate write_gate;  // see write_gate.h
+  uint64_t name_revision = 0;         // see name_fence.h
   std::string saved;                  // its record in the store, as long as it has not changed
   uint32_t prefixes = 0;              // that its builds have taken
   terrane::v1::CollectionOptions options;

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "net/rpc/status.h"
 #include "shard/state/entry_level.h"
+#include "shard/state/name_fence.h"
 #include "shard/state/write_gate.h"
 
 namespace terrane::shard {
@@ -126,6 +127,12 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   };
   // No replica leads in term 0. So the log refuses the entry, and answers on the thread that `done` expects.
   if (AnyWrite(entry, is_outdated)) return log()->Propose(Term(0), std::move(bytes), std::move(done));
+  if (absl::Status held = holds_.Admit(*log(), entry, bytes.size(), &done); !held.ok()) {
+    return log()->Propose(Term(0), "", [held = std::move(held), done = std::move(done)](ProposeResult result) {
+      result.status = held;
+      done(std::move(result));
+    });
+  }
   if (entry.has_set_indexes() && ChangesValidator(entry.set_indexes())) {
     done = [end = validator_changes_.Begin(CopyId(entry.set_indexes().copy_id())),
             done = std::move(done)](ProposeResult result) {
@@ -189,7 +196,8 @@ bool Proposer::ChangesValidator(const v1::SetIndexes& schema) const {
 
 bool Proposer::MayBeRefused(const v1::WriteEntry& write) const {
   const std::shared_ptr<const IndexesOfCopy> indexes = applier_->IndexesOf(CopyId(write.copy_id()));
-  return (indexes != nullptr && indexes->ChecksUnique()) || !CheckWriteGate(indexes.get(), write.writer()).ok();
+  return (indexes != nullptr && indexes->ChecksUnique()) || !CheckWriteGate(indexes.get(), write.writer()).ok() ||
+         !CheckNameFence(NameRevisionOf(indexes.get()), write.name_revision()).ok();
 }
 
 void Proposer::Propose(v1::ShardEntry entry, std::function<void(absl::StatusOr<EntryResult>)> done) {

@@ -35,7 +35,7 @@ class PrepareOperation : public TransactionWrite {
  private:
   absl::Status CheckOwned() const override {
     const std::string_view key = entry_.parts(0).changes(0).shard_key();
-    return CheckKeys(core_, route_, {&key, 1}, /*write=*/true);
+    return CheckOwnsKeys(core_, route_, {&key, 1}, /*write=*/true);
   }
 
   absl::Status Decide() override {

@@ -105,11 +105,13 @@ absl::Status TransactionWrite::CheckPart(const v1::WriteEntry& part) const {
   const auto ownership = core_.applier->View();
   const LockHolder holder = LockHolder::Of(changes_.transaction);
   const auto indexes = core_.applier->IndexesOf(route.copy);
+  const absl::Status name = CheckName(core_, route.copy, part.name_revision());
   const bool lacks_entries =
       indexes != nullptr && indexes->GlobalSince(v1::GlobalIndex::FILLING) > part.entries_revision();
   for (const v1::Change& change : part.changes()) {
     const Verdict verdict = ownership->CheckKey(route, change.shard_key(), /*write=*/true);
     if (!verdict.serves()) return ForTransaction(ToStatus(verdict, core_.shard));
+    if (!name.ok()) return ForTransaction(name);
     if (lacks_entries && !change.document().empty())
       return rpc::SnapshotUnavailable("a unique index has become global after the transaction began");
     TERRANE_RETURN_IF_ERROR(core_.transactions->write_locks().CheckCommit(
@@ -222,6 +224,8 @@ absl::Status TransactionWrite::ForTransaction(absl::Status refusal) const {
   // The statements have found no duplicate in the snapshot.
   if (absl::IsAlreadyExists(refusal) || reason == v1::ErrorDetail::DOCUMENT_LOCKED)
     return rpc::WriteConflict(MessageOf(refusal));
+  if (reason == v1::ErrorDetail::STALE_NAME)
+    return rpc::SnapshotUnavailable("a collection was renamed or changed after the transaction began");
   if (reason != v1::ErrorDetail::CHUNK_FENCED) return refusal;
   // The proxy would hold the requests of the route's chunk, which may be another one. Older proxies do not wait.
   return core_.proposer->Knows(kPrepareLevel) ? rpc::ChunkMoving()

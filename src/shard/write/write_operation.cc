@@ -4,6 +4,7 @@
 #include <mutex>
 
 #include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "net/frames/loop.h"
 #include "net/rpc/status.h"
 #include "net/rpc/transaction_errors.h"
@@ -32,6 +33,8 @@ absl::Status WriteOperation::Admit(size_t bytes) {
 
 absl::Status WriteOperation::CheckSpace(size_t bytes) const {
   if (bytes == 0) return absl::OkStatus();
+  if (const absl::Status voters = core_.proposer->CheckSpaceOfVoters(); !voters.ok())
+    return rpc::WithReason(voters, v1::ErrorDetail::DISK_RESERVE);
   absl::Status status = core_.store->CheckSpace(bytes);
   if (status.ok()) return status;
   if (core_.hand_on_for_space && core_.hand_on_for_space(bytes)) return rpc::NotLeader("");
@@ -69,6 +72,8 @@ v1::ShardEntry WriteOperation::NewEntry() const {
   write->set_copy_id(route_.copy_id());
   write->set_token(route_.token());
   write->set_writer(route_.writer());
+  if (route_.name_revision() != 0 && core_.proposer->Knows(kVersion03Level))
+    write->set_name_revision(route_.name_revision());
   return entry;
 }
 
