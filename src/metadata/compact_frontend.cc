@@ -7,6 +7,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "net/rpc/any_method.h"
+#include "net/rpc/reconnect.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -49,7 +50,8 @@ absl::StatusOr<v1::CompactResponse> CompactReplicas(Node& node, rpc::ChannelPool
   for (const auto& [name, shard] : shards) {
     for (const v1::ShardReplica& replica : shard.replicas()) {
       if (cancelled()) return absl::CancelledError("the caller went away");
-      const absl::StatusOr<int64_t> freed = CompactReplica(pool->Get(replica.endpoint()).get(), deadline, cancelled);
+      const absl::StatusOr<int64_t> freed =
+          CompactReplica(rpc::Reconnected(pool->Get(replica.endpoint())).get(), deadline, cancelled);
       response.set_freed_bytes(response.freed_bytes() + freed.value_or(0));
       response.set_replicas(response.replicas() + 1);
       if (freed.ok()) continue;

@@ -11,6 +11,7 @@
 #include "metadata/node.h"
 #include "metadata/waiting.h"
 #include "migration/ranges.h"
+#include "net/rpc/reconnect.h"
 #include "net/rpc/status.h"
 #include "terrane/v1/shard.stubs.h"
 
@@ -188,6 +189,11 @@ std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& 
     if (questions[i].second.Wait(until).value_or(false)) answers.back().report = questions[i].first->answer;
   }
   return answers;
+}
+
+void ReconnectReplicas(rpc::ChannelPool* pool, const v1::Shard& shard) {
+  for (const v1::ShardReplica& replica : shard.replicas())
+    rpc::Reconnected(pool->Get(replica.endpoint(), shard.name()));
 }
 
 absl::Status NotCutOff(const ShardReports& reports) {

@@ -50,6 +50,8 @@ struct ReplicaAnswer {
 // Asks all replicas of a shard at once, whether they lead or not.
 std::vector<ReplicaAnswer> AskReplicas(rpc::ChannelPool* pool, const v1::Shard& shard, std::chrono::milliseconds limit,
                                        const v1::DescribeRequest& request = {});
+// Call it first if a replica's silence is an error, and nobody asks again (net/rpc/reconnect.h). Blocks.
+void ReconnectReplicas(rpc::ChannelPool* pool, const v1::Shard& shard);
 
 // kUnavailable if calls were ended because this node is shutting down. Missing reports then say nothing about the
 // shards.

@@ -91,6 +91,7 @@ absl::Status CheckAllHaveOwnLibraries(Node& node, rpc::ChannelPool* pool) {
   question.set_brief(true);
   question.set_libraries(true);
   for (const auto& [name, shard] : node.Read([](const State& state) { return state.shards(); })) {
+    ReconnectReplicas(pool, shard);
     for (const ReplicaAnswer& answer : AskReplicas(pool, shard, kTimeForLibrarySteps, question)) {
       const std::string process =
           StrCat("replica ", answer.replica.replica_id(), " of shard ", name, " at ", answer.replica.endpoint());

@@ -181,6 +181,7 @@ class ReplicaVerification {
   }
 
   absl::Status KeepViews(const v1::Chunk& chunk, std::vector<ReplicaAnswer>* replicas) {
+    if (asked_shards_.insert(shard_.name()).second) ReconnectReplicas(pool_, shard_);
     *replicas = AskReplicas(pool_, shard_, kTimeForAnAnswer);
     const auto leader =
         std::ranges::find_if(*replicas, [](const auto& one) { return one.report && one.report->leader(); });
@@ -403,6 +404,7 @@ class ReplicaVerification {
 
   // Of the present chunk:
   v1::Collection collection_;
+  std::set<std::string> asked_shards_;
   v1::Shard shard_;
   uint64_t position_ = 0;
   std::string leader_;

@@ -1,9 +1,13 @@
 #include "net/rpc/channel.h"
 
+#include <dlfcn.h>
 #include <grpc/grpc.h>
 #include <grpcpp/grpcpp.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
 
 #include <algorithm>
+#include <cerrno>
 
 #include "absl/strings/str_replace.h"
 #include "common/base/status.h"
@@ -14,6 +18,24 @@
 #include "net/rpc/server.h"
 #include "net/rpc/shared_listener.h"
 #include "net/rpc/unary.h"
+
+struct grpc_fd;
+
+// gRPC 1.51 calls this function of its own between connect() and its look at errno (grpc/grpc#35064). Locks and allocations
+// on that way can change errno, and gRPC then drops a good connection. The dynamic linker prefers this definition, which
+// gives errno the true state of the socket.
+// NOLINTNEXTLINE(readability-identifier-naming,misc-use-internal-linkage): the name is gRPC's
+[[gnu::weak, gnu::visibility("default")]] grpc_fd* grpc_fd_create(int fd, const char* name, bool track_errors) {
+  const int before = errno;
+  static const auto kOwn = reinterpret_cast<decltype(&grpc_fd_create)>(dlsym(RTLD_NEXT, "_Z14grpc_fd_createiPKcb"));
+  grpc_fd* const created = kOwn(fd, name, track_errors);
+  tcp_info info{};
+  socklen_t size = sizeof(info);
+  const bool connects = getsockopt(fd, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+                        (info.tcpi_state == TCP_SYN_SENT || info.tcpi_state == TCP_ESTABLISHED);
+  errno = connects ? EINPROGRESS : before;
+  return created;
+}
 
 namespace terrane::rpc {
 namespace {

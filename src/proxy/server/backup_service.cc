@@ -1,6 +1,7 @@
 #include "proxy/server/backup_service.h"
 
 #include "net/rpc/any_method.h"
+#include "net/rpc/reconnect.h"
 #include "net/rpc/stream.h"
 #include "terrane/v1/backup.stubs.h"
 
@@ -51,11 +52,11 @@ class BackupForwarder final : public Forwarder<v1::Backups> {
       context.set_deadline(rpc::SystemDeadline(stream.call().DeadlineOr(kTimeForBackup)));
       v1::BackupPart part;
       bool begun = false;
-      status =
-          rpc::FromGrpc(rpc::ReadMethod(forwarding().metadata->pool()->Get(endpoint).get(), &context, read, &part, [&] {
-            begun = true;
-            return !stream.cancelled() && stream.Write(std::move(part));
-          }));
+      status = rpc::FromGrpc(rpc::ReadMethod(rpc::Reconnected(forwarding().metadata->pool()->Get(endpoint)).get(),
+                                             &context, read, &part, [&] {
+                                               begun = true;
+                                               return !stream.cancelled() && stream.Write(std::move(part));
+                                             }));
       if (begun || !absl::IsUnavailable(status)) break;
     }
     return status;

@@ -6,6 +6,7 @@
 #include "cluster/health/process_reports.h"
 #include "cluster/health/survivors.h"
 #include "net/rpc/any_method.h"
+#include "net/rpc/reconnect.h"
 #include "terrane/v1/diagnostics.stubs.h"
 
 namespace terrane::proxy {
@@ -54,8 +55,8 @@ absl::Status Diagnostics::Run(const google::protobuf::Message& request, google::
     if (!Knows(inspect->endpoint())) return NotFound("this proxy knows no metadata node or replica at that address");
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kTimeForProcess);
-    const absl::Status status = rpc::FromGrpc(
-        rpc::CallMethod(pool_.Get(inspect->endpoint()).get(), &context, v1::GetProcessReportRequest(), response));
+    const absl::Status status = rpc::FromGrpc(rpc::CallMethod(rpc::Reconnected(pool_.Get(inspect->endpoint())).get(),
+                                                              &context, v1::GetProcessReportRequest(), response));
     // With UNAVAILABLE, the client would take this proxy for the silent one.
     return status.ok() ? status : FailedPrecondition(inspect->endpoint(), ": ", MessageOf(status));
   }

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "net/rpc/any_method.h"
+#include "net/rpc/reconnect.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/backup.stubs.h"
 
@@ -65,7 +66,7 @@ class RecoveryService final : public v1::Recovery::CallbackService {
                    google::protobuf::Message* response) const {
     grpc::ClientContext context;
     context.set_deadline(std::chrono::system_clock::now() + kTimeForReplica);
-    return rpc::FromGrpc(rpc::CallMethod(pool_.Get(endpoint).get(), &context, request, response));
+    return rpc::FromGrpc(rpc::CallMethod(rpc::Reconnected(pool_.Get(endpoint)).get(), &context, request, response));
   }
 
   absl::Status AskAll(const std::string& shard, v1::InspectGroupResponse* group) const {

@@ -16,14 +16,15 @@ namespace {
 // none. The request for the whole process is an empty message.
 constexpr std::string_view kServing("\x08\x01", 2);
 
-absl::Status AskOnce(const std::string& endpoint, std::chrono::system_clock::time_point deadline,
-                     const rpc::TlsFiles& tls) {
+}  // namespace
+
+absl::Status CheckHealth(const std::string& endpoint, std::chrono::milliseconds limit, const rpc::TlsFiles& tls) {
   rpc::ChannelOptions options;
   options.tls = tls;
   options.own_connection = true;  // a shared connection may be pausing before its next attempt
   grpc::GenericStub stub(rpc::MakeChannel(endpoint, options));
   grpc::ClientContext context;
-  context.set_deadline(deadline);
+  context.set_deadline(std::chrono::system_clock::now() + limit);
   grpc::CompletionQueue queue;
   grpc::ByteBuffer request, response;
   const grpc::Slice empty;
@@ -45,15 +46,6 @@ absl::Status AskOnce(const std::string& endpoint, std::chrono::system_clock::tim
     return Unavailable(endpoint, " answers that it is not serving");
   }
   return absl::OkStatus();
-}
-
-}  // namespace
-
-absl::Status CheckHealth(const std::string& endpoint, std::chrono::milliseconds limit, const rpc::TlsFiles& tls) {
-  const auto deadline = std::chrono::system_clock::now() + limit;
-  const absl::Status first = AskOnce(endpoint, deadline, tls);
-  // gRPC sometimes takes a good connection for a failed one (docs/internals/dependencies.md).
-  return rpc::NothingWasSent(first) && !rpc::NobodyListens(first) ? AskOnce(endpoint, deadline, tls) : first;
 }
 
 }  // namespace terrane::local_cluster
