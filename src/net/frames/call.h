@@ -17,6 +17,7 @@
 
 namespace terrane::frames {
 
+class MissingShards;
 class WriteWatch;
 
 // Ends a call. Call it exactly once, on any thread.
@@ -41,6 +42,11 @@ inline std::string RequestIdText(uint64_t id) {
   for (size_t i = text.size(); id != 0; id >>= 4) text[--i] = "0123456789abcdef"[id & 15];
   return text;
 }
+
+// What the roles of a user give. The gate adds what they allow (cluster/access/user_rights.h).
+struct UserRoles {
+  std::string variable;  // the value of $$USER_ROLES in views, as a BSON array
+};
 
 // Thread-safe.
 class Call {
@@ -99,12 +105,18 @@ class Call {
   void WatchWrites(std::shared_ptr<WriteWatch> watch) const { write_watch_ = std::move(watch); }
   const std::shared_ptr<WriteWatch>& write_watch() const { return write_watch_; }
 
-  // Checks that the writes of this request need not pass. Set them before the work begins.
+  // Call it before the work begins. Null: the read fails unless all its shards answer.
+  void AllowMissingShards(std::shared_ptr<MissingShards> missing) const { missing_shards_ = std::move(missing); }
+  const std::shared_ptr<MissingShards>& missing_shards() const { return missing_shards_; }
+
+  // Rules that do not hold for this request. Set them before the work begins.
   struct Waivers {
     bool validator = false;
     bool shard_key = false;         // documents and filters may lack it
     bool empty_timestamps = false;  // inserts and replacements leave it to the shard to fill in Timestamp(0, 0)
     bool equal_ids = true;          // a new document may have the `_id` of one with another shard key on its shard
+    bool newest_names = false;  // without the metadata service, the collections that the proxy knows are all there are
+    bool default_deadline = false;  // its reads wait longer for a shard that may come back
   };
   Waivers& waivers() const { return waivers_; }
 
@@ -115,9 +127,9 @@ class Call {
   // A hash that tells users apart, so that their long requests take turns. Set it before the work begins.
   uint32_t user() const { return user_; }
   void SetUser(uint32_t user) const { user_ = user; }
-  // The value of $$USER_ROLES in views, as a BSON array. Null: there is no user. Set it before the work begins.
-  const std::shared_ptr<const std::string>& user_roles() const { return user_roles_; }
-  void SetUserRoles(std::shared_ptr<const std::string> roles) const { user_roles_ = std::move(roles); }
+  // Null: there is no user. Set them before the work begins, also on each call that does a part of it.
+  const std::shared_ptr<const UserRoles>& user_roles() const { return user_roles_; }
+  void SetUserRoles(std::shared_ptr<const UserRoles> roles) const { user_roles_ = std::move(roles); }
   // For the gate.
   void Begin(std::unique_ptr<Visit> visit) { visit_ = std::move(visit); }
   // Null: no gate watches this call.
@@ -139,10 +151,11 @@ class Call {
   mutable SearchWork work_ ABSL_GUARDED_BY(work_mutex_);
   mutable std::shared_ptr<Attachment> attachment_;
   mutable std::shared_ptr<WriteWatch> write_watch_;
+  mutable std::shared_ptr<MissingShards> missing_shards_;
   mutable Waivers waivers_;
   mutable uint64_t id_ = 0;
   mutable uint32_t user_ = 0;
-  mutable std::shared_ptr<const std::string> user_roles_;
+  mutable std::shared_ptr<const UserRoles> user_roles_;
   std::unique_ptr<Visit> visit_;
 };
 

@@ -192,6 +192,8 @@ std::optional<NamedValue> ValueToLookUp(const StatementContext& context, const F
   // The followers of two shards are at different times.
   if (context.collection->global_indexes.empty() || plan.ranges.empty() || read.mode() == v1::FOLLOWER)
     return std::nullopt;
+  // The document's shard may answer although that of its entry does not.
+  if (context.caller != nullptr && context.caller->missing_shards() != nullptr) return std::nullopt;
   const auto map = context.environment->calls->table->Get();
   const routing::ChunkRoute* const first = map->Find(context.collection->id, plan.ranges.front().min);
   if (first != nullptr && first->range.Contains(plan.ranges.back())) return std::nullopt;

@@ -53,16 +53,15 @@ absl::Status ReadOptionsOf(std::string_view preference, std::string_view concern
     read->set_after_time(HybridTimeOf(after));
     return absl::OkStatus();
   }
-  if (any_replica) {
+  if (any_replica || mode == "primaryPreferred") {
     const int64_t seconds = of_preference.Any("maxStalenessSeconds").value_or(ValueView()).ToInt64().value_or(0);
-    read->set_mode(v1::FOLLOWER);
+    read->set_or_stale(true);
     read->set_max_staleness_ms(std::clamp<int64_t>(seconds, 0, INT32_MAX) * 1000);
     read->set_nearest(mode == "nearest");
     AddRegionsOfTags(of_preference.Any("tags").value_or(ValueView()), read);
     read->set_or_leader(mode == "secondaryPreferred" && !read->regions().empty());
-  } else if (local) {
-    read->set_mode(v1::LOCAL);
   }
+  read->set_mode(any_replica ? v1::FOLLOWER : local ? v1::LOCAL : v1::LINEARIZABLE);
   return absl::OkStatus();
 }
 

@@ -127,6 +127,10 @@ void SortedOrder::Ask(Walk& walk, SortedPart* part) {
 
 absl::Status SortedOrder::Answered(Walk* walk, SortedPart* part, CallEnd how, const absl::Status& status,
                                    v1::ShardSortedResponse& page) {
+  if (how == CallEnd::kLeftOut) {
+    part->done = true;
+    return absl::OkStatus();
+  }
   if (how == CallEnd::kReplan || page.not_together()) {
     part->again = how == CallEnd::kReplan ? SortedPart::Again::kNewOwners : SortedPart::Again::kAlone;
     part->refused.assign(page.refused().begin(), page.refused().end());

@@ -63,6 +63,11 @@ class KeyOrder final : public WalkOrder {
 
   absl::Status Answered(Walk* walk, const std::shared_ptr<RangeBatch>& batch, CallEnd how, const absl::Status& status,
                         Response& response) {
+    if (how == CallEnd::kLeftOut) {
+      RangeAnswer nothing{.done = true};
+      for (size_t i = 0; i < batch->slots.size(); ++i) nothing.ranges.Add()->set_done(true);
+      return slots_.Answered(*batch, std::move(nothing));
+    }
     if (how != CallEnd::kReplan) {
       if (status.ok() && kHasDocuments) walk->StayInCollection();
       if (status.ok()) return slots_.Answered(*batch, Read(response));

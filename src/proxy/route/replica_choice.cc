@@ -78,6 +78,14 @@ std::string ReplicaChoice::Choose(const std::string& leader, const std::vector<s
   return best[turn_++ % best.size()]->endpoint;
 }
 
+bool ReplicaChoice::HasSound(const std::string& leader, const std::vector<std::string>& tried,
+                             const v1::ReadOptions& read) const {
+  return std::ranges::any_of(replicas_, [&](const Replica& replica) {
+    return !replica.skipped && std::ranges::count(tried, replica.endpoint) == 0 &&
+           PlaceInRegions(replica, replica.endpoint == leader, read) >= 0;
+  });
+}
+
 std::string ReplicaChoice::TakeProbe(MonotonicTime now) {
   // Otherwise the read itself goes to one of them.
   if (std::ranges::all_of(replicas_, &Replica::skipped)) return "";

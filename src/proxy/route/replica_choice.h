@@ -34,6 +34,8 @@ class ReplicaChoice {
   // `read.nearest`, distance comes before the role. Empty: there is none.
   std::string Choose(const std::string& leader, const std::vector<std::string>& tried,
                      const v1::ReadOptions& read = v1::ReadOptions::default_instance());
+  // Whether Choose would give a replica that is not skipped.
+  bool HasSound(const std::string& leader, const std::vector<std::string>& tried, const v1::ReadOptions& read) const;
   // A skipped replica that should get a probe now. Empty: none. Report the outcome with Note.
   std::string TakeProbe(MonotonicTime now);
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <functional>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
@@ -20,6 +21,16 @@ class RouteRefresher {
   virtual void Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) = 0;
   // Starts a refresh, unless one is waiting or running.
   virtual void RefreshIfIdle() = 0;
+  // Whether the metadata service has been silent for longer than an election takes. A refresh would probably fail.
+  virtual bool IsServiceAway() const { return false; }
+  // As Refresh, for a read that is content with the known routes while the service is away. Then `then` gets OK, perhaps
+  // during this call.
+  void RefreshUnlessAway(MonotonicTime deadline, std::function<void(absl::Status)> then) {
+    if (IsServiceAway()) return then(absl::OkStatus());
+    Refresh(deadline, [this, then = std::move(then)](const absl::Status& status) {
+      then(IsServiceAway() ? absl::OkStatus() : status);
+    });
+  }
 };
 
 }  // namespace terrane::proxy

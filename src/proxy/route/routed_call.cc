@@ -3,6 +3,7 @@
 #include "common/base/status.h"
 #include "net/frames/errors.h"
 #include "net/frames/loop.h"
+#include "net/frames/missing_shards.h"
 #include "net/frames/write_watch.h"
 #include "net/rpc/status.h"
 #include "net/rpc/unary.h"
@@ -27,6 +28,8 @@ constexpr std::chrono::milliseconds kLastMoment{50};
 
 constexpr std::chrono::seconds kTimeForAProbe(1);
 constexpr std::chrono::seconds kTimeAfterLock(10);
+// A driver's read waits for a silent shard so many times the default deadline.
+constexpr int kDeadlinesForSilence = 6;
 
 // What the end of a read says about its replica.
 ReplicaChoice::Outcome OutcomeOfRead(const absl::Status& status, std::chrono::milliseconds max_staleness) {
@@ -88,6 +91,15 @@ void CallsInFlight::CancelRunning() {
 void RoutedCall::Start() {
   if (write_ && scope_.caller != nullptr) watch_ = scope_.caller->write_watch().get();
   if (watch_ != nullptr) began_ = environment_->clock->Now();
+  if (missing_ != nullptr) {
+    if (const auto patience = missing_->patience())
+      deadline_ = std::min(deadline_, environment_->clock->Now() + *patience);
+  } else if (!write_ && !has_transaction_ && scope_.caller != nullptr && scope_.caller->waivers().default_deadline &&
+             !scope_.caller->deadline()) {
+    const MonotonicTime now = environment_->clock->Now();
+    deadline_ = std::max<MonotonicTime>(deadline_, now + environment_->default_deadline);
+    patient_until_ = now + kDeadlinesForSilence * environment_->default_deadline;
+  }
   if (!has_transaction_) return Attempt();
   evaluated_ = std::make_unique<EvaluatedCall>(InTransaction::Of(*scope_.caller), scope_.collection, write_);
   evaluated_->Begin([self = shared_from_this()] { self->Attempt(); });
@@ -106,6 +118,7 @@ bool RoutedCall::IsUnwanted() {
 void RoutedCall::Evaluate(uint16_t method, const google::protobuf::MessageLite& request,
                           const routing::DocumentNames& names, google::protobuf::MessageLite* response,
                           std::function<void(absl::Status)> then) {
+  evaluated_->name_revision = name_revision_;
   if (absl::Status over = evaluated_->Wrap(route_, method, request, names, response); !over.ok()) return then(over);
   transmission_->Send(kEvaluate, evaluated_->request, &evaluated_->response, std::move(then));
 }
@@ -120,20 +133,27 @@ void RoutedCall::Attempt() {
   if (environment_->in_flight->ended()) return End(CallEnd::kAnswered, ShuttingDown());
   if (now >= deadline_) {
     if (last_error_.ok()) last_error_ = absl::DeadlineExceededError("the deadline is over");
-    return End(CallEnd::kAnswered, last_error_);
+    return GiveUp();
   }
   if (by_name_) return Send(now);
   const auto map = environment_->table->Get();
   const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
   frozen_ = map->FindFrozen(scope_.collection) != nullptr;
   if (frozen_ && (!scope_.may_read_frozen || in_transaction())) return End(CallEnd::kAnswered, CollectionReplaced());
+  const routing::CollectionRoutes* const collection = map->FindCollection(scope_.collection);
+  const bool needs_name = scope_.name_revision && !scope_.may_read_frozen;
+  const bool may_have_written = write_ && maybe_applied_ && !in_transaction();
+  name_revision_ = collection != nullptr ? collection->name_revision : 0;
+  if (needs_name && collection != nullptr && name_revision_ != scope_.name_revision)
+    return End(CallEnd::kAnswered, may_have_written ? RenamedWithoutAnswer() : NameIsOutdated());
   if (route == nullptr) {
-    if (map->FindCollection(scope_.collection) == nullptr && map->revision() > Revision(0)) {
+    if (collection == nullptr && map->revision() > Revision(0)) {
       // The statement was planned with the old shard key. It must begin again.
       if (map->IsReplaced(scope_.collection)) {
         return End(CallEnd::kAnswered,
                    scope_.may_read_frozen && !in_transaction() ? FrozenCollectionIsGone() : CollectionReplaced());
       }
+      if (needs_name && !may_have_written) return End(CallEnd::kAnswered, NameIsOutdated());
       return End(CallEnd::kAnswered,
                  rpc::WithReason(NotFound("the collection was dropped"), v1::ErrorDetail::NO_SUCH_COLLECTION));
     }
@@ -148,19 +168,24 @@ void RoutedCall::Attempt() {
 }
 
 void RoutedCall::Send(MonotonicTime now) {
-  link_ = environment_->links->For(route_.shard);
-  endpoint_ = link_->Leader();
+  ShardLink* const before = std::exchange(link_, environment_->links->For(route_.shard));
+  if (before != nullptr && before != link_) ForgetRound();
+  if (missing_ != nullptr && missing_->Has(route_.shard)) return LeaveOut();
+  const bool may_do_without_leader = !AnyReplica() && (missing_ != nullptr || AcceptsStale());
+  endpoint_ = may_do_without_leader ? link_->LeaderOrSurvivor(now) : link_->Leader();
   sent_ = now;
-  if (AnyReplica() && !endpoint_.empty()) {
+  if (asked_read_ != nullptr && !stale_replica_.empty()) {
+    endpoint_ = std::exchange(stale_replica_, "");
+  } else if (AnyReplica() && !endpoint_.empty()) {
     if (replicas_tried_.empty()) Probe(now);
     endpoint_ = link_->WithChoice([&](ReplicaChoice& choice) {
       if (environment_->distance_of) choice.UpdateDistances(environment_->region, environment_->distance_of, now);
       return choice.Choose(endpoint_, replicas_tried_, Read());
     });
-    if (endpoint_.empty() && (!replicas_tried_.empty() || Read().regions().empty() || Read().or_leader())) {
-      replicas_tried_.clear();
+    if (endpoint_.empty() &&
+        (!replicas_tried_.empty() || asked_read_ != nullptr || Read().regions().empty() || Read().or_leader())) {
       if (last_error_.ok()) last_error_ = Unavailable("no replica of shard ", route_.shard, " can be asked");
-      return Pause();
+      return EndRound();
     }
     if (endpoint_.empty()) {
       return End(CallEnd::kAnswered,
@@ -231,7 +256,8 @@ void RoutedCall::End(CallEnd end, absl::Status status) {
 
 void RoutedCall::Answered(absl::Status status) {
   environment_->in_flight->Remove(&*transmission_);
-  if (AnyReplica()) NoteRead(status);
+  if (AnyReplica() && !SettlesFor(status)) NoteRead(status);
+  shard_has_failed_ = false;
   if (frames::IsBroken(status)) ++broken_connections_;
   if (status.ok()) {
     if (!AnyReplica()) link_->Answered(endpoint_);
@@ -264,12 +290,13 @@ void RoutedCall::Answered(absl::Status status) {
   if (no_leader && watch_ != nullptr && watch_->GivesUp(environment_->clock->Now() - began_))
     return End(CallEnd::kAnswered, status);
   // An open transaction may keep its lock for a minute, and a shard may need as long to get the old versions for a
-  // snapshot. So only the client's own deadline, or the end of the snapshot, ends these waits.
+  // snapshot. So may a step of the catalog that holds the writes of a collection. So only the client's own deadline, or
+  // the end of the snapshot or step, ends these waits.
   const auto wait_longer = [&] {
     const bool waits_for_versions =
         detail && detail->reason() == v1::ErrorDetail::CHUNK_MOVING && (!write_ || in_transaction());
-    if ((waits_for_versions || (detail && detail->claim() != 0)) && scope_.caller != nullptr &&
-        !scope_.caller->deadline())
+    if ((waits_for_versions || (detail && (detail->claim() != 0 || detail->held_by_step()))) &&
+        scope_.caller != nullptr && !scope_.caller->deadline())
       deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
   };
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows
@@ -313,24 +340,82 @@ void RoutedCall::Answered(absl::Status status) {
       }
       // The replica may be paused, or the request may need more time.
       if (absl::IsDeadlineExceeded(status)) attempt_timeout_ *= 2;
-      if (AnyReplica()) {
-        replicas_tried_.push_back(endpoint_);
-        if (replicas_tried_.size() < link_->replicas()) return AttemptAgain();
-        replicas_tried_.clear();
-        (void)link_->Failed(endpoint_, status);
-        return Pause();
+      shard_has_failed_ = true;
+      if (patient_until_ && rpc::NobodyAnswered(status) && !rpc::NobodyListens(status)) {
+        const MonotonicTime later = environment_->clock->Now() + environment_->default_deadline;
+        deadline_ = std::max(deadline_, std::min(later, *patient_until_));
       }
-      const bool is_silent = absl::IsDeadlineExceeded(status) || rpc::NobodyAnswered(status);
-      if (is_silent && environment_->on_silence) environment_->on_silence();
-      // kUnavailable makes the link look for another leader. The application still gets the original error.
-      if (absl::IsDataLoss(status)) status = Unavailable("a damaged replica");
-      if (link_->Failed(endpoint_, status) && quick_retries_++ < kQuickRetries) return AttemptAgain();
-      // If the call was cancelled because another leader was announced (CancelAtOtherLeaders), send it there at once.
-      if (cancelled && link_->Leader() != endpoint_ && quick_retries_++ < kQuickRetries) {
-        return AttemptAgain();
-      }
-      return Pause();
+      return AnyReplica() ? AskAnotherReplica(status) : AskAnotherLeader(std::move(status), cancelled);
   }
+}
+
+void RoutedCall::AskAnotherLeader(absl::Status status, bool cancelled) {
+  const bool is_silent = absl::IsDeadlineExceeded(status) || rpc::NobodyAnswered(status);
+  if (is_silent && environment_->on_silence) environment_->on_silence();
+  // kUnavailable makes the link look for another leader. The application still gets the original error.
+  if (absl::IsDataLoss(status)) status = Unavailable("a damaged replica");
+  const bool is_outage = !cancelled && link_->NoteNoLeader(endpoint_, status, environment_->clock->Now());
+  const bool knows_leader = link_->Failed(endpoint_, status);
+  if (is_outage && AcceptsStale()) {
+    replicas_tried_ = link_->SilentReplicas();
+    return AskForStale();
+  }
+  if (is_outage && missing_ != nullptr) return LeaveOut();
+  if (knows_leader && quick_retries_++ < kQuickRetries) return AttemptAgain();
+  // If the call was cancelled because another leader was announced (CancelAtOtherLeaders), send it there at once.
+  if (cancelled && link_->Leader() != endpoint_ && quick_retries_++ < kQuickRetries) return AttemptAgain();
+  Pause();
+}
+
+bool RoutedCall::SettlesFor(const absl::Status& status) {
+  if (status.ok() || !AcceptsStale() || Read().max_staleness_ms() != 0 ||
+      rpc::ReasonOf(status) != v1::ErrorDetail::TOO_STALE)
+    return false;
+  stale_replica_ = endpoint_;
+  std::vector<std::string> tried = replicas_tried_;
+  tried.push_back(endpoint_);
+  const std::string leader = link_->Leader();
+  return !link_->WithChoice([&](const ReplicaChoice& choice) { return choice.HasSound(leader, tried, Read()); });
+}
+
+void RoutedCall::AskAnotherReplica(const absl::Status& status) {
+  replicas_tried_.push_back(endpoint_);
+  const std::string leader = link_->Leader();
+  const auto has_sound = [&](const ReplicaChoice& choice) { return choice.HasSound(leader, replicas_tried_, Read()); };
+  if (!stale_replica_.empty() && !link_->WithChoice(has_sound)) return AskForStale();
+  if (replicas_tried_.size() < link_->replicas()) return AttemptAgain();
+  (void)link_->Failed(endpoint_, status);
+  EndRound();
+}
+
+void RoutedCall::AskForStale() {
+  asked_read_ = std::make_unique<v1::ReadOptions>(Read());
+  v1::ReadOptions stale = Read();
+  stale.set_mode(v1::FOLLOWER);
+  stale.clear_whole_commits();
+  if (stale.max_staleness_ms() == 0) stale.set_max_staleness_ms(INT64_MAX);
+  SetRead(stale);
+  AttemptAgain();
+}
+
+void RoutedCall::ForgetRound() {
+  replicas_tried_.clear();
+  stale_replica_.clear();
+  if (asked_read_ != nullptr) SetRead(*std::exchange(asked_read_, nullptr));
+}
+
+void RoutedCall::EndRound() {
+  ForgetRound();
+  missing_ != nullptr ? LeaveOut() : Pause();
+}
+
+void RoutedCall::GiveUp() {
+  missing_ != nullptr&& shard_has_failed_ ? LeaveOut() : End(CallEnd::kAnswered, last_error_);
+}
+
+void RoutedCall::LeaveOut() {
+  missing_->Add(route_.shard);
+  End(CallEnd::kLeftOut, absl::OkStatus());
 }
 
 HoldQueue::Request RoutedCall::HeldRequest() {
@@ -387,7 +472,7 @@ void RoutedCall::Refresh() {
 
 void RoutedCall::Pause() {
   const auto pause = backoff_.Next(environment_->clock->Now(), deadline_);
-  if (!pause) return End(CallEnd::kAnswered, last_error_);
+  if (!pause) return GiveUp();
   environment_->timer->After(*pause, [self = shared_from_this()] { self->AttemptAgain(); });
 }
 

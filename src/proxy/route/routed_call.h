@@ -83,6 +83,7 @@ struct CallEnvironment {
   std::function<void()> on_silence = nullptr;  // a shard's presumed leader has not answered; may be null
   std::string region;                          // of this proxy; empty: unknown
   DistanceOf distance_of = nullptr;            // null: all replicas are equally near
+  std::chrono::milliseconds default_deadline{10'000};
 };
 
 // The request that a call belongs to.
@@ -95,12 +96,17 @@ struct CallScope {
   // that began before. An earlier answer from the same collection proves this.
   bool may_read_frozen = false;
   uint64_t writer = 0;  // see v1::WriteGate
+  // Of the collection, when the statement has found it by its name. If the name gets another meaning, the call ends with
+  // NameIsOutdated(), unless it `may_read_frozen`. nullopt: the call follows the collection under any name.
+  std::optional<uint64_t> name_revision{};
 };
 
 enum class CallEnd {
   kAnswered,  // `status` is the answer
   // Nothing was sent, because the keys of the request lie in several chunks now. `status` is OK.
   kReplan,
+  // The shard does not answer, and the read allows that (frames::MissingShards). `status` is OK, and the response empty.
+  kLeftOut,
 };
 
 class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
@@ -140,6 +146,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
                             std::function<void(absl::Status)> then) = 0;
   // For such a read: how old the data may be. 0: as the shard chooses.
   virtual const v1::ReadOptions& Read() const = 0;
+  virtual void SetRead(const v1::ReadOptions& read) = 0;
   std::chrono::milliseconds MaxStaleness() const { return std::chrono::milliseconds(Read().max_staleness_ms()); }
   // Whether all keys of the request lie in the route's range. The key given to the constructor does.
   virtual bool Fits(const routing::ChunkRoute& route) const = 0;
@@ -154,6 +161,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
+  uint64_t name_revision() const { return name_revision_; }
   bool needs_whole_commits() const { return needs_whole_commits_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
   // As Transmit, for a statement of a transaction.
@@ -169,6 +177,21 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // Sends a copy of the read to a replica that is skipped, if that is due.
   void Probe(MonotonicTime now);
   void NoteRead(const absl::Status& status);
+  // The next steps after a replica has failed: one that was asked as the leader, or as any replica.
+  void AskAnotherLeader(absl::Status status, bool cancelled);
+  void AskAnotherReplica(const absl::Status& status);
+  bool AcceptsStale() const { return Read().or_stale() && !in_transaction(); }
+  // Whether this read takes the answer of a replica that has just called itself too stale, because no other will answer.
+  bool SettlesFor(const absl::Status& status);
+  // Repeats the read at any replica, whatever the age of its data.
+  void AskForStale();
+  // No replica has answered such a read.
+  void EndRound();
+  // The next attempt may ask all replicas, as the client has asked.
+  void ForgetRound();
+  // The deadline is over.
+  void GiveUp();
+  void LeaveOut();
   void AttemptAgain();
   void Answered(absl::Status status);
   void Hold(const absl::Status& status, const std::optional<v1::ErrorDetail>& detail);
@@ -182,14 +205,17 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
   const CallEnvironment* const environment_;
   const CallScope scope_;
+  const std::string key_;
+  const bool write_;
   MonotonicTime deadline_ = scope_.deadline;  // later while the call waits for an open transaction
   const uint64_t request_id_ = scope_.caller != nullptr ? scope_.caller->id() : 0;
   const bool has_transaction_ = scope_.caller != nullptr && scope_.caller->attachment() != nullptr;
-  std::mutex caller_mutex_;  // for the next two, and while the caller of a read is used
+  const std::shared_ptr<frames::MissingShards> missing_ =
+      !write_ && scope_.caller != nullptr ? scope_.caller->missing_shards() : nullptr;
+  std::optional<MonotonicTime> patient_until_;  // set: a silent shard moves the deadline, up to this time
+  std::mutex caller_mutex_;                     // for the next two, and while the caller of a read is used
   bool abandoned_ = false;
   bool has_ended_ = false;
-  const std::string key_;
-  const bool write_;
   rpc::Backoff backoff_;
   std::unique_ptr<EvaluatedCall> evaluated_;  // null: the call is not in a transaction
   frames::WriteWatch* watch_ = nullptr;       // of the caller, for a write
@@ -201,13 +227,17 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // Applications that do not know of shards expect a commit to appear at once, as it did on one shard.
   bool needs_whole_commits_ = false;
   int quick_retries_ = 0;
-  std::vector<std::string> replicas_tried_;  // for a read that any of them may answer
-  MonotonicTime sent_{};                     // the current attempt
+  std::vector<std::string> replicas_tried_;      // for a read that any of them may answer
+  std::string stale_replica_;                    // one of those, which has only been too stale
+  std::unique_ptr<v1::ReadOptions> asked_read_;  // set: the request now has other options, of AskForStale
+  bool shard_has_failed_ = false;                // last_error_ is about its replicas, not about the request
+  MonotonicTime sent_{};                         // the current attempt
   // Limit for one try, if the shard has several replicas. Longer after each try that timed out; otherwise slow requests
   // would never end.
   std::chrono::nanoseconds attempt_timeout_ = kFirstAttempt;
   bool probing_ = false;  // sent from a hold as a test, so it does not join the hold again
   routing::ChunkRoute route_;
+  uint64_t name_revision_ = 0;  // in the map that route_ comes from
   ShardLink* link_ = nullptr;
   std::string endpoint_;
   int broken_connections_ = 0;           // while this request was on them
@@ -288,6 +318,9 @@ class ShardCall final : public RoutedCall {
     if constexpr (requires { request.read(); }) return request.read();
     return v1::ReadOptions::default_instance();
   }
+  void SetRead(const v1::ReadOptions& read) override {
+    if constexpr (requires { request.read(); }) *request.mutable_read() = read;
+  }
   bool Fits(const routing::ChunkRoute& route) const override { return !fits || fits(route); }
   int64_t Bytes() const override { return request.ByteSizeLong(); }
   SearchWork Work() const override { return WorkFor(scope().collection, response); }
@@ -298,6 +331,7 @@ class ShardCall final : public RoutedCall {
   void Ended(CallEnd end, absl::Status status) override {
     Then last = std::move(then);
     then = nullptr;
+    if (end == CallEnd::kLeftOut) response.Clear();
     last(end, std::move(status), *this);
   }
 
@@ -306,6 +340,7 @@ class ShardCall final : public RoutedCall {
     ToProto(scope().collection, route, request.mutable_route());
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
+    request.mutable_route()->set_name_revision(name_revision());
     if (const rpc::Call* const caller = scope().caller) {
       if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
       request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);

@@ -139,6 +139,9 @@ absl::Status CheckRead(const v1::ReadOptions& read) {
   }
   if ((read.whole_commits() || read.after_time() != 0) && read.mode() == v1::FOLLOWER)
     return InvalidArgument("read.whole_commits and read.after_time are not for reads of mode FOLLOWER");
+  if (read.or_stale() && (read.whole_commits() || read.after_time() != 0))
+    return InvalidArgument("read.whole_commits and read.after_time are not for reads with read.or_stale");
+  if (read.or_stale()) return absl::OkStatus();
   if ((read.nearest() || !read.regions().empty() || read.or_leader()) && read.mode() != v1::FOLLOWER)
     return InvalidArgument("read.nearest, read.regions and read.or_leader are for reads of mode FOLLOWER only");
   if (read.max_staleness_ms() > 0 && read.mode() != v1::FOLLOWER) {

@@ -6,6 +6,7 @@
 #include <mutex>
 
 #include "net/rpc/peer_channel.h"
+#include "net/rpc/status.h"
 
 namespace terrane::proxy {
 namespace {
@@ -35,6 +36,7 @@ std::string ShardLink::Update(const routing::ShardEndpoints& endpoints) {
   // have answered since.
   if (endpoints.leader.empty() || endpoints.leader == announced_leader_) return "";
   announced_leader_ = endpoints.leader;
+  absence_.NoteLeader();
   lock.unlock();
   tracker_.Learn(endpoints.leader);
   return endpoints.leader;
@@ -42,6 +44,36 @@ std::string ShardLink::Update(const routing::ShardEndpoints& endpoints) {
 
 void ShardLink::Answered(std::string_view endpoint) {
   if (replicated()) tracker_.Learn(endpoint);
+  if (!misses_leader_.load(std::memory_order_relaxed)) return;
+  const std::unique_lock lock(mutex_);
+  absence_.NoteLeader();
+  misses_leader_ = false;
+}
+
+bool ShardLink::NoteNoLeader(std::string_view endpoint, const absl::Status& status, MonotonicTime now) {
+  const std::string hint = rpc::DetailOf(status).value_or(v1::ErrorDetail()).leader_endpoint();
+  const std::unique_lock lock(mutex_);
+  misses_leader_ = true;
+  absence_.NoteFailure(endpoint, rpc::NobodyAnswered(status), now);
+  if (hint.empty()) return absence_.IsOutage(replicas_, now);
+  // The tracker takes hints only from the replica that it presumes to lead.
+  if (absence_.IsOutage(replicas_, now) && endpoint != tracker_.Current()) tracker_.Learn(hint);
+  absence_.NoteAlive(hint);
+  return false;
+}
+
+std::string ShardLink::LeaderOrSurvivor(MonotonicTime now) const {
+  std::string leader = Leader();
+  if (!misses_leader_.load(std::memory_order_relaxed)) return leader;
+  const std::shared_lock lock(mutex_);
+  if (!absence_.IsOutage(replicas_, now) || !absence_.IsSilent(leader)) return leader;
+  const auto survivor = std::ranges::find_if(replicas_, [this](const auto& one) { return !absence_.IsSilent(one); });
+  return survivor != replicas_.end() ? *survivor : leader;
+}
+
+std::vector<std::string> ShardLink::SilentReplicas() const {
+  const std::shared_lock lock(mutex_);
+  return absence_.silent();
 }
 
 std::shared_ptr<ShardStub> ShardLink::StubOf(const std::string& endpoint) {

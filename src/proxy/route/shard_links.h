@@ -14,6 +14,7 @@
 #include "cluster/routing/chunk_map.h"
 #include "net/rpc/channel.h"
 #include "net/rpc/leader_tracker.h"
+#include "proxy/route/leader_absence.h"
 #include "proxy/route/replica_choice.h"
 #include "terrane/v1/shard.stubs.h"
 
@@ -42,6 +43,12 @@ class ShardLink {
   // Reports a failed call. Returns true if another leader is known now, so the request can be sent again at once.
   bool Failed(std::string_view endpoint, const absl::Status& status) { return tracker_.Failed(endpoint, status); }
   void Answered(std::string_view endpoint);
+  // Reports a failed call to the presumed leader, before Failed. Returns true if the shard seems to have no majority.
+  bool NoteNoLeader(std::string_view endpoint, const absl::Status& status, MonotonicTime now);
+  // As Leader. But without a majority it is a replica that answers, and so soon says whether there is a leader again.
+  std::string LeaderOrSurvivor(MonotonicTime now) const;
+  // Those that have not answered since the leader has.
+  std::vector<std::string> SilentReplicas() const;
   // Whether the shard has other replicas.
   bool replicated() const { return replicated_.load(std::memory_order_relaxed); }
 
@@ -53,6 +60,8 @@ class ShardLink {
   mutable std::shared_mutex mutex_;
   std::string announced_leader_;
   std::vector<std::string> replicas_;
+  LeaderAbsence absence_;
+  std::atomic<bool> misses_leader_{false};  // false: `absence_` is empty, so usual calls need no lock
   struct Stub {
     const grpc::Channel* channel;  // which the stub keeps alive
     std::shared_ptr<ShardStub> stub;

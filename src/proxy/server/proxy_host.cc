@@ -34,7 +34,8 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .retries = {.random = options_.random},
             .on_silence = options_.on_silence,
             .region = options_.region,
-            .distance_of = options_.distance_of};
+            .distance_of = options_.distance_of,
+            .default_deadline = options_.default_deadline};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
                  &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
                  options_.hybrid};

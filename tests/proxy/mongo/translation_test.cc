@@ -50,12 +50,13 @@ TEST(TranslationTest, WeakensReadsAndWritesOnlyWhenAsked) {
     EXPECT_TRUE(ReadOptionsOf(Bson(preference), Bson(concern), &options).ok());
     return options.ShortDebugString();
   };
-  EXPECT_EQ(read("{'mode': 'primaryPreferred'}", "{'level': 'majority'}"), "");
+  EXPECT_EQ(read("{'mode': 'primaryPreferred'}", "{'level': 'majority'}"), "or_stale: true");
+  EXPECT_EQ(read("{'mode': 'primary'}", "{'level': 'majority'}"), "");
   EXPECT_EQ(read("{}", "{'level': 'local'}"), "mode: LOCAL");
   EXPECT_EQ(read("{'mode': 'nearest', 'maxStalenessSeconds': 90, 'tags': []}", "{}"),
-            "mode: FOLLOWER max_staleness_ms: 90000 nearest: true");
+            "mode: FOLLOWER max_staleness_ms: 90000 nearest: true or_stale: true");
   EXPECT_EQ(read("{'mode': 'secondaryPreferred', 'tags': [{'region': 'eu'}, {}]}", "{}"),
-            R"(mode: FOLLOWER regions: "eu" regions: "" or_leader: true)");
+            R"(mode: FOLLOWER regions: "eu" regions: "" or_leader: true or_stale: true)");
   EXPECT_EQ(read("{'mode': 'secondary'}", "{'level': 'linearizable'}"), "whole_commits: true");
   for (const char* concern : {"{'j': false}", "{'w': 'majority', 'wtimeout': 5}", "{'w': 2}"})
     EXPECT_EQ(*DurabilityOf(Bson(concern)), v1::MAJORITY);

@@ -4,11 +4,26 @@
 #include "document/index/index_key.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/collations.h"
+#include "proxy/mongo/outages.h"
 #include "proxy/mongo/sharding/key_index.h"
+#include "proxy/route/router.h"
 
 namespace terrane::mongo {
 
 namespace {
+
+// The routes lack hidden indexes.
+absl::Status ListKnownIndexes(const Command& command, v1::ListIndexesResponse* response) {
+  const auto map = command.shared.proxy.routes->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
+  if (routes == nullptr) return proxy::NoSuchCollection(command.collection, {});
+  if (routes->options != nullptr && document::HasKind(*routes->options)) *response->mutable_kind() = *routes->options;
+  if (routes->indexes == nullptr) return absl::OkStatus();
+  for (const v1::Index& index : *routes->indexes) {
+    if (index.variant() == v1::Index::NO_VARIANT) *response->add_indexes()->mutable_index() = index;
+  }
+  return absl::OkStatus();
+}
 
 // Afterwards the index compares equal to one that exists. The metadata service reports its mistakes.
 void ReadSearchPart(std::string_view spec, Arguments& fields, v1::Index* index) {
@@ -88,7 +103,10 @@ Task FetchIndexes(Command& command, std::vector<v1::Index>* indexes, v1::Collect
   v1::ListIndexesRequest request;
   v1::ListIndexesResponse response;
   request.set_collection(command.collection);
-  TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  bool from_routes = false;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CheckRoutesAreEnough(command, &from_routes));
+  Task listed = from_routes ? Ended(ListKnownIndexes(command, &response)) : CallAdmin(command, request, &response);
+  TERRANE_CO_RETURN_IF_ERROR(co_await std::move(listed));
   TERRANE_CO_RETURN_IF_ERROR(RefuseView(command));
   indexes->assign(1, IdIndex());
   for (const v1::IndexInfo& info : response.indexes()) {

@@ -5,6 +5,7 @@
 #include "proxy/mongo/catalog/index_specs.h"
 #include "proxy/mongo/catalog/sizes.h"
 #include "proxy/mongo/commands.h"
+#include "proxy/mongo/outages.h"
 #include "proxy/mongo/read/expression_errors.h"
 #include "proxy/mongo/read/local_pipeline.h"
 #include "proxy/mongo/server/replica_set.h"
@@ -12,6 +13,7 @@
 #include "proxy/mongo/sharding/config_collections.h"
 #include "proxy/mongo/sharding/key_index.h"
 #include "proxy/mongo/sharding/layout.h"
+#include "proxy/server/visible_parts.h"
 
 namespace terrane::mongo {
 namespace {
@@ -49,6 +51,16 @@ Task MeasureDatabases(Command& command, std::string_view only, std::map<std::str
   co_return absl::OkStatus();
 }
 
+// Without sizes, which only the metadata service knows.
+void NameKnownDatabases(const Command& command, std::map<std::string, DatabaseSize>* databases) {
+  v1::ListCollectionsResponse known;
+  for (const std::string& name : command.shared.proxy.routes->Get()->CollectionNames())
+    known.add_collections()->mutable_collection()->set_name(name);
+  if (!proxy::SeesAllCollections(command.account())) proxy::KeepVisible(command.account(), {}, &known);
+  for (const v1::CollectionInfo& info : known.collections())
+    databases->try_emplace(std::string(DatabaseOf(info.collection().name())));
+}
+
 // Of the disks of the shards' leaders.
 Task AppendDiskSizes(Command& command, int64_t scale) {
   v1::ListShardsResponse shards;
@@ -70,7 +82,13 @@ Task ListDatabases(Command& command) {
   command.arguments.Ignore({"authorizedDatabases"});
   TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
   std::map<std::string, DatabaseSize> databases;
-  TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, "", &databases));
+  bool from_routes = false;
+  TERRANE_CO_RETURN_IF_ERROR(co_await CheckRoutesAreEnough(command, &from_routes));
+  if (from_routes) {
+    NameKnownDatabases(command, &databases);
+  } else {
+    TERRANE_CO_RETURN_IF_ERROR(co_await MeasureDatabases(command, "", &databases));
+  }
   if (!ShowsShards(command) && command.account().grants.Allow({access::action::kListDatabases})) {
     for (const char* name : {"admin", "config", "local"}) databases.try_emplace(name);
   }

@@ -193,8 +193,7 @@ void AppendServerStatus(Shared& shared, std::string_view options, Builder* out) 
     Builder role;
     const Topology::State topology = shared.topology.Get();
     AppendRole(shared, topology, "isWritablePrimary", &role);
-    add("repl",
-        role.Append("ismaster", topology.set.primary() == topology.set.me()));  // mongostat knows only this name
+    add("repl", role.Append("ismaster", topology.primary() == topology.set.me()));  // mongostat knows only this name
   }
   if (pose != Pose::kMongos) add("opcountersRepl", OpcountersSection(Counters()));  // no proxy applies an oplog
   if (pose != Pose::kMongos) add("storageEngine", StorageEngineSection());

@@ -22,8 +22,8 @@ Builder PresentOpTime(const Shared& shared, const v1::ReplicaSetView& set) {
   return Object("ts", TimestampOf(std::max(clock.Latest(), HybridSpan(clock.Present())))).Append("t", TermOfSet(set));
 }
 
-int32_t StateOfMember(const v1::ReplicaSetView& set, const std::string& host) {
-  return host == set.primary() ? 1 : 2;
+int32_t StateOfMember(const Topology::State& topology, const std::string& host) {
+  return host == topology.primary() ? 1 : 2;
 }
 
 // Start scripts send replSetInitiate only to a server that says so.
@@ -50,7 +50,7 @@ absl::Status RequireReplicaSet(const Command& command) {
 void AppendRole(const Shared& shared, const Topology::State& topology, std::string_view primary_field, Builder* out) {
   const v1::ReplicaSetView& set = topology.set;
   const bool awaits_initiation = AwaitsInitiation(shared);
-  const bool is_primary = !awaits_initiation && set.primary() == set.me();
+  const bool is_primary = !awaits_initiation && topology.primary() == set.me();
   out->Append(primary_field, is_primary);
   out->Append("topologyVersion",
               Object("processId", Value::ObjectId(shared.service_id)).Append("counter", topology.counter));
@@ -66,7 +66,8 @@ void AppendRole(const Shared& shared, const Topology::State& topology, std::stri
   out->Append("hosts", hosts).Append("secondary", !is_primary);
   if (!shared.proxy.region.empty()) out->Append("tags", Object("region", shared.proxy.region));
   // Before the first answer of the metadata service, the own address may be 0.0.0.0.
-  if (!set.primary().empty()) out->Append("primary", set.primary()).Append("me", set.me());
+  if (!set.primary().empty()) out->Append("me", set.me());
+  if (!topology.primary().empty()) out->Append("primary", topology.primary());
   const Value now = Value::Date(Clock::System()->Wall().count());
   const Builder time = PresentOpTime(shared, set);
   Builder last = Object("opTime", time).Append("lastWriteDate", now);
@@ -84,13 +85,13 @@ Builder ReplicaSetStatus(Shared& shared) {
   ArrayBuilder members;
   for (const std::string& host : set.hosts()) {
     Builder member = Object("_id", members.size()).Append("name", host).Append("health", 1.0);
-    member.Append("state", StateOfMember(set, host))
-        .Append("stateStr", host == set.primary() ? "PRIMARY" : "SECONDARY");
+    member.Append("state", StateOfMember(topology, host))
+        .Append("stateStr", host == topology.primary() ? "PRIMARY" : "SECONDARY");
     member.Append("optime", time).Append("optimeDate", now);
     member.Append("lastAppliedWallTime", now).Append("lastDurableWallTime", now);
     member.Append("syncSourceHost", "").Append("syncSourceId", -1);
     member.Append("configVersion", kVersionOfSet).Append("configTerm", TermOfSet(set));
-    if (host == set.primary()) {  // the number of an election is its time
+    if (host == topology.primary()) {  // the number of an election is its time
       member.Append("electionTime", Value::Timestamp(static_cast<uint32_t>(set.election() / 1000), 1));
       member.Append("electionDate", Value::Date(TermOfSet(set)));
     }
@@ -109,7 +110,7 @@ Builder ReplicaSetStatus(Shared& shared) {
   for (const char* name : {"lastCommittedWallTime", "lastAppliedWallTime", "lastDurableWallTime"})
     times.Append(name, now);
   Builder status = Object("set", shared.topology.set_name()).Append("date", now);
-  status.Append("myState", StateOfMember(set, set.me())).Append("term", TermOfSet(set));
+  status.Append("myState", StateOfMember(topology, set.me())).Append("term", TermOfSet(set));
   status.Append("syncSourceHost", "").Append("syncSourceId", -1);
   status.Append("heartbeatIntervalMillis", int64_t{Topology::kBetweenHeartbeats.count()});
   status.Append("votingMembersCount", members.size()).Append("writableVotingMembersCount", members.size());

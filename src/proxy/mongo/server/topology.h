@@ -26,6 +26,9 @@ class Topology {
     bool stops = false;
     WallTime heard{0};        // when the metadata service has last confirmed `set`
     bool is_cut_off = false;  // from the cluster
+
+    // Empty: this proxy knows none. Without a majority, a member is a secondary, so that drivers send it their reads.
+    std::string primary() const { return is_cut_off ? "" : set.primary(); }
   };
 
   // From now on, the proxy poses as a member of this replica set. Call it before the first request, and Stop later.
