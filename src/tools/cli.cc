@@ -48,7 +48,7 @@ int Fail(const Cli& cli, const absl::Status& status) {
     error.Add("error", message).Add("code", FromAbsl(absl::StatusCodeToString(status.code())));
     cli.err << error.Finish() << std::endl;
   } else {
-    cli.err << "error: " << message << std::endl;
+    cli.err << "error: " << EscapeControls(message) << std::endl;
   }
   return ExitCodeOf(status);
 }
@@ -56,7 +56,8 @@ int Fail(const Cli& cli, const absl::Status& status) {
 }  // namespace
 
 int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& err) {
-  Cli cli{out, err};
+  EscapedOutput escaped_out(out), escaped_err(err);
+  Cli cli{escaped_out, escaped_err};
   cli.words.assign(argv, argv + argc);
   cli.out_is_terminal = &out == &std::cout && isatty(STDOUT_FILENO) != 0;
   cli.err_is_terminal = &err == &std::cerr && isatty(STDERR_FILENO) != 0;
@@ -110,26 +111,27 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   const absl::StatusOr<Request> request = Parse(root, {argv + 1, argv + argc});
   if (!request.ok()) return Fail(cli, request.status());
   if (request->version && cli.json) {
-    out << JsonObject().Add("version", VersionNumber()).Add("commit", GitCommit()).Finish() << std::endl;
+    cli.out << JsonObject().Add("version", VersionNumber()).Add("commit", GitCommit()).Finish() << std::endl;
     return kExitOk;
   }
   if (request->version || request->help) {
-    out << (request->version ? VersionLine("terrane") + "\n" : HelpText(*request->command)) << std::flush;
+    cli.out << (request->version ? VersionLine("terrane") + "\n" : HelpText(*request->command)) << std::flush;
     return kExitOk;
   }
+  if (cli.json) cli.BeginData();
   ForgetInterrupt();
   absl::StatusOr<int> exit = request->command->action()();
-  out << std::flush;
+  cli.out << std::flush;
   if (!exit.ok()) return Fail(cli, exit.status());
   // EPIPE is no error: a reader such as `head` has seen enough.
-  if (!out && errno != EPIPE) {
+  if (!cli.out && errno != EPIPE) {
     return Fail(cli, MakeStatus(absl::StatusCode::kUnknown, "cannot write the result: ", strerror(errno)));
   }
   return *exit;
 }
 
 void Cli::Warn(std::string_view text) const {
-  err << (json ? JsonObject().Add("warning", text).Finish() : StrCat("warning: ", text)) << std::endl;
+  err << (json ? JsonObject().Add("warning", text).Finish() : StrCat("warning: ", EscapeControls(text))) << std::endl;
 }
 
 }  // namespace terrane::tools

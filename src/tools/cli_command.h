@@ -22,6 +22,7 @@
 
 #include "absl/status/statusor.h"
 #include "client/client.h"
+#include "common/base/escaped_output.h"
 #include "common/base/plural.h"
 #include "common/base/status.h"
 #include "document/shard_key.h"
@@ -37,8 +38,8 @@ using local_cluster::Role;
 
 // One command line, while it is parsed and run.
 struct Cli {
-  std::ostream& out;
-  std::ostream& err;
+  EscapedOutput& out;
+  EscapedOutput& err;
   bool out_is_terminal = false;
   bool err_is_terminal = false;
 
@@ -69,6 +70,10 @@ struct Cli {
 
   // Prints a line of the result.
   void Line(std::string_view text) const { out << text << "\n"; }
+  // Call it if the result is JSON or documents. Then `out` gets the exact bytes, unless it is a terminal.
+  void BeginData() const {
+    if (!out_is_terminal) out.StopEscaping();
+  }
   // To standard error.
   void Warn(std::string_view text) const;
 };

@@ -4,8 +4,8 @@
 #include <cmath>
 
 #include "absl/strings/str_join.h"
+#include "common/base/escaped_output.h"
 #include "common/base/plural.h"
-#include "tools/query_text.h"
 #include "tools/table.h"
 
 namespace terrane::tools {
@@ -50,7 +50,7 @@ std::vector<std::string> StepLines(const v1::PlacementPlan& plan, int most) {
   const int shown = std::min(most, plan.steps_size());
   for (int i = 0; i < shown; ++i) {
     lines.push_back("  " + plan.steps(i).text());
-    for (const std::string& cost : plan.steps(i).costs()) lines.push_back("    " + ForTerminal(cost));
+    for (const std::string& cost : plan.steps(i).costs()) lines.push_back("    " + EscapeControls(cost));
   }
   const int64_t more = plan.moves() + plan.splits() + plan.merges() + plan.spreads() - shown;
   if (more > 0) lines.push_back(StrCat("  and ", Count(more), " more"));

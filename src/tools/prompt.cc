@@ -7,6 +7,7 @@
 
 #include <csignal>
 
+#include "common/base/escaped_output.h"
 #include "tools/interrupt.h"
 
 namespace terrane::tools {
@@ -39,7 +40,7 @@ std::optional<std::string> AskAtTerminal(const std::string& question, bool shown
     termios asking = before;
     if (!shown) asking.c_lflag = (asking.c_lflag & ~static_cast<tcflag_t>(ECHO)) | ECHONL;
     tcsetattr(terminal, TCSANOW, &asking);
-    answer = ReadAnswer(terminal, question);
+    answer = ReadAnswer(terminal, EscapeControls(question));
     tcsetattr(terminal, TCSANOW, &before);
   }
   close(terminal);

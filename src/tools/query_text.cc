@@ -4,21 +4,15 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_replace.h"
+#include "common/base/escaped_output.h"
 #include "common/base/strings.h"
 
 namespace terrane::tools {
 
-std::string ForTerminal(std::string_view text) {
-  std::string shown(text);
-  std::ranges::replace_if(
-      shown, [](unsigned char c) { return absl::ascii_iscntrl(c); }, ' ');
-  return shown;
-}
-
 std::string ShellWord(std::string_view text) {
   const auto is_plain = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '_' || c == '.' || c == '-'; };
   if (!text.empty() && std::ranges::all_of(text, is_plain)) return std::string(text);
-  return StrCat("'", absl::StrReplaceAll(ForTerminal(text), {{"'", "'\\''"}}), "'");
+  return StrCat("'", absl::StrReplaceAll(EscapeControls(text), {{"'", "'\\''"}}), "'");
 }
 
 std::string QueryText(const v1::QueryShape& shape) {
@@ -26,7 +20,7 @@ std::string QueryText(const v1::QueryShape& shape) {
   if (!shape.filter().empty()) StrAppend(&text, " ", shape.filter());
   if (!shape.sort().empty()) StrAppend(&text, " sort ", shape.sort());
   if (!shape.collation().empty()) StrAppend(&text, " collation ", shape.collation());
-  return ForTerminal(text);
+  return EscapeControls(text);
 }
 
 std::string CommandFor(const v1::IndexProposal& proposal) {

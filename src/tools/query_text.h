@@ -8,8 +8,6 @@
 
 namespace terrane::tools {
 
-// Without the characters with which users' text could steer a terminal.
-std::string ForTerminal(std::string_view text);
 // As one word of a shell's command line.
 std::string ShellWord(std::string_view text);
 

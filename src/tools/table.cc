@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/base/escaped_output.h"
+
 namespace terrane::tools {
 namespace {
 
@@ -12,7 +14,10 @@ size_t Width(const std::string& text) {
 
 }  // namespace
 
-std::vector<std::string> Table(const std::vector<Column>& columns, const std::vector<std::vector<std::string>>& rows) {
+std::vector<std::string> Table(const std::vector<Column>& columns, const std::vector<std::vector<std::string>>& given) {
+  // Before they are measured. A name may also have the end of a line.
+  std::vector<std::vector<std::string>> rows = given;
+  for (auto& row : rows) std::ranges::transform(row, row.begin(), EscapeControls);
   std::vector<size_t> widths;
   for (size_t i = 0; i < columns.size(); ++i) {
     widths.push_back(columns[i].least);
@@ -28,10 +33,6 @@ std::vector<std::string> Table(const std::vector<Column>& columns, const std::ve
       line += (i == 0 ? "" : "  ") + (columns[i].right ? blank + row[i] : row[i] + blank);
     }
     line.erase(line.find_last_not_of(' ') + 1);
-
-    // A name may have control characters, which would break the row or steer the terminal.
-    std::ranges::replace_if(
-        line, [](unsigned char c) { return c < ' ' || c == 0x7f; }, '?');
     lines.push_back(std::move(line));
   }
   return lines;

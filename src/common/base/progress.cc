@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/base/escaped_output.h"
+
 namespace terrane::tools {
 namespace {
 
@@ -25,9 +27,11 @@ ProgressLine::~ProgressLine() {
 }
 
 void ProgressLine::Draw(std::string_view text) {
-  const std::string blank(drawn_ > text.size() ? drawn_ - text.size() : 0, ' ');
-  out_ << "\r" << text << blank << std::flush;
-  drawn_ = text.size();
+  const std::string line = EscapeControls(text);
+  const std::string blank(drawn_ > line.size() ? drawn_ - line.size() : 0, ' ');
+  EscapedOutput::ReturnToStartOfLine(out_);
+  out_ << line << blank << std::flush;
+  drawn_ = line.size();
 }
 
 void ProgressLine::Update(std::string_view text) {
@@ -44,7 +48,8 @@ void ProgressLine::Update(std::string_view text) {
 void ProgressLine::Erase() {
   if (drawn_ == 0) return;
   Draw("");
-  out_ << "\r" << std::flush;
+  EscapedOutput::ReturnToStartOfLine(out_);
+  out_ << std::flush;
 }
 
 void ProgressLine::Keep(std::string_view text) {

@@ -81,7 +81,7 @@ void ShowJudgement(Cli& cli, const workload::KeyJudgement& judged) {
       StrCat("  spread    ", Plural(judged.values, "different value"),
              judged.has_all_values && judged.values < kFewValues ? "; there can be no more chunks than that" : ""));
   for (const auto& value : judged.frequent)
-    cli.Line(StrCat("  hot       ", ForTerminal(value.json), " has ", Percent(value.share),
+    cli.Line(StrCat("  hot       ", EscapeControls(value.json), " has ", Percent(value.share),
                     " of the documents, in one chunk"));
   if (judged.newest_together > kMostTogether)
     cli.Line(StrCat("  inserts   ", Percent(judged.newest_together),
@@ -92,7 +92,7 @@ void ShowJudgement(Cli& cli, const workload::KeyJudgement& judged) {
     cli.Line(StrCat("  refused   ", Percent(judged.refused),
                     " of the documents have a value that no key can hold, such as an array"));
   for (const std::string& index : judged.unique_indexes)
-    cli.Line(StrCat("  global    the unique index ", ForTerminal(index),
+    cli.Line(StrCat("  global    the unique index ", EscapeControls(index),
                     " lacks the key, so a new value is written to two shards"));
   if (judged.calls == 0) return;
   cli.Line(StrCat("  queries   ", Percent(judged.one_shard), " reach one shard, ", Percent(judged.few_shards),
@@ -136,7 +136,7 @@ absl::StatusOr<int> Advise(Cli& cli, const AdviseOptions& options) {
     const bool is_present =
         !collection.unsharded() && key.spec() == PatternOf(collection).value_or(ShardKeyPattern()).spec();
     const char* const remark = collection.spread() ? " (it is spread by this key)" : " (the present key)";
-    cli.Line(StrCat("\n", ForTerminal(document::ToRelaxedJson(key.spec())), is_present ? remark : ""));
+    cli.Line(StrCat("\n", EscapeControls(document::ToRelaxedJson(key.spec())), is_present ? remark : ""));
     ShowJudgement(cli, judged);
   }
   if (cli.json)

@@ -69,13 +69,6 @@ absl::Status AskEachProxy(Cli& cli, const google::protobuf::Message& request, go
   return answered ? absl::OkStatus() : failure;
 }
 
-// Names come from clients, and must not control the terminal.
-std::string Harmless(const std::string& text) {
-  return std::ranges::any_of(text, [](unsigned char c) { return c < ' ' || c == 0x7f; })
-             ? absl::Utf8SafeCHexEscape(text)
-             : text;
-}
-
 absl::StatusOr<int> ListOperations(Cli& cli, const OperationOptions&) {
   std::vector<std::pair<std::string, v1::Operation>> running;
   std::set<std::string> ids;  // a proxy may be known by two addresses
@@ -94,8 +87,8 @@ absl::StatusOr<int> ListOperations(Cli& cli, const OperationOptions&) {
     objects.push_back(StrCat("{\"proxy\": ", JsonString(proxy), ", ", ToJson(operation).substr(1)));
     rows.push_back({operation.id(), FormatMillis(operation.running_ms()),
                     operation.user().empty() ? "-" : operation.user(), operation.client(), proxy,
-                    operation.name() + (operation.cancelled() ? " (cancelled)" : ""), Harmless(operation.collection()),
-                    Harmless(operation.filter())});
+                    operation.name() + (operation.cancelled() ? " (cancelled)" : ""), operation.collection(),
+                    operation.filter()});
   }
   if (cli.json) {
     cli.Line(JsonObject().AddRaw("operations", JsonArray(objects)).Finish());

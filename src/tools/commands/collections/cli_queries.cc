@@ -49,7 +49,7 @@ std::vector<std::string> CellsOfQuery(const v1::QueryStatistics& query, size_t r
           for_each_call(figures.keys()),
           for_each_call(figures.documents()),
           for_each_call(figures.matches()),
-          ForTerminal(query.plan())};
+          EscapeControls(query.plan())};
 }
 
 void ShowQueries(Cli& cli, const v1::ListQueriesResponse& list) {
@@ -69,7 +69,7 @@ void ShowQueries(Cli& cli, const v1::ListQueriesResponse& list) {
     // An older metadata service gives no ids.
     if (!query.id().empty()) cli.Line(StrCat("    id ", query.id(), query.blocked() ? ", blocked" : ""));
     if (!figures.applications().empty())
-      cli.Line("    from " + ForTerminal(absl::StrJoin(figures.applications(), ", ")));
+      cli.Line("    from " + EscapeControls(absl::StrJoin(figures.applications(), ", ")));
     if (figures.errors() > 0) cli.Line("    " + Plural(figures.errors(), "error"));
     for (const v1::IndexProposal& proposal : query.proposals()) cli.Line("    would help: " + CommandFor(proposal));
   }
@@ -79,7 +79,7 @@ void ShowUnusedIndexes(Cli& cli, const v1::ListQueriesResponse& list) {
   if (list.unused().empty()) return;
   cli.Line(StrCat("\nindexes that no query has used for ", TimeSince(list.unused_since_ms()), ":"));
   for (int i = 0; i < std::min(list.unused_size(), kShownUnusedIndexes); ++i)
-    cli.Line(StrCat("    ", ForTerminal(list.unused(i).collection()), " ", ForTerminal(list.unused(i).name())));
+    cli.Line(StrCat("    ", EscapeControls(list.unused(i).collection()), " ", EscapeControls(list.unused(i).name())));
   if (list.unused_size() > kShownUnusedIndexes) cli.Line("    and more; name a database, or add --json");
 }
 
@@ -131,7 +131,7 @@ absl::StatusOr<int> ListBlockedShapes(Cli& cli, const QueriesOptions& options) {
     cli.Line(StrCat("no shape is blocked", options.scope.empty() ? "" : " in ", options.scope));
   for (const v1::QueryBlock& block : list.blocks()) {
     cli.Line(StrCat(block.id(), "  since ", UtcText(std::chrono::milliseconds(block.since_ms())),
-                    block.reason().empty() ? "" : ": ", ForTerminal(block.reason())));
+                    block.reason().empty() ? "" : ": ", EscapeControls(block.reason())));
     cli.Line("    " + QueryText(workload::ShapeOfBlock(block)));
   }
   return kExitOk;

@@ -33,7 +33,7 @@ absl::StatusOr<int> SpreadCollection(Cli& cli, const SpreadOptions& options) {
   TERRANE_RETURN_IF_ERROR(Explain(*client, client->Administer(request, &response, cli.Call()), options.name));
   if (!cli.json) {
     cli.Line(StrCat(options.name, response.collection().spread() ? " is" : " would be", " spread by ranges of _id"));
-    for (const std::string& cost : response.costs()) cli.Line("  " + ForTerminal(cost));
+    for (const std::string& cost : response.costs()) cli.Line("  " + EscapeControls(cost));
     if (response.waits_for_indexes()) cli.Line("its unique indexes are becoming global");
     cli.out.flush();
   }

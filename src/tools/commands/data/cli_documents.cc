@@ -52,6 +52,7 @@ absl::StatusOr<v1::ReadOptions> ReadOf(const FindArguments& arguments) {
 }
 
 void PrintDocument(Cli& cli, const FindArguments& arguments, std::string_view document) {
+  cli.BeginData();
   cli.Line(arguments.canonical && !arguments.relaxed ? document::ToCanonicalJson(document)
                                                      : document::ToRelaxedJson(document));
 }
@@ -153,6 +154,7 @@ absl::StatusOr<int> RunDistinct(Cli& cli, const FindArguments& arguments) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   const auto values = client->Distinct(arguments.collection, arguments.field, filter, cli.Call());
   if (!values.ok()) return Explain(*client, values.status(), arguments.collection);
+  cli.BeginData();
   for (const std::string& value : *values) cli.Line(document::ToRelaxedJson(*document::FindDirect(value, "v")));
   return kExitOk;
 }

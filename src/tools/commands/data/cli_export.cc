@@ -129,7 +129,8 @@ absl::StatusOr<int> RunExport(Cli& cli, const ExportArguments& arguments) {
   const auto start = std::chrono::steady_clock::now();
   int64_t documents = 0, bytes = 0;
   const std::unique_ptr<client::Cursor> cursor = client->Find(arguments.collection, std::move(find));
-  std::ostream& out = standard_output ? cli.out : file;
+  if (standard_output) cli.BeginData();
+  std::ostream& out = standard_output ? static_cast<std::ostream&>(cli.out) : file;
   absl::Status status = WriteAll(cli, arguments, *cursor, *formats::WriteDocuments(out, output), info.documents(), out,
                                  &documents, &bytes);
   if (!standard_output) {

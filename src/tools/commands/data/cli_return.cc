@@ -22,6 +22,7 @@ int PrintReturned(const Cli& cli, const client::FindAndModifyResult& result, boo
     return kExitOk;
   }
   if (result.document) {
+    cli.BeginData();
     cli.Line(to_json(*result.document));
   } else if (result.upserted_id.empty()) {
     cli.err << "no document matches" << std::endl;

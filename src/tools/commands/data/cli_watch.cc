@@ -22,6 +22,7 @@ struct WatchOptions : ChangeOptions {
 absl::Status PrintEvents(Cli& cli, client::Client& client, const WatchOptions& options,
                          v1::ReadChangesRequest* request) {
   TERRANE_ASSIGN_OR_RETURN(const uint64_t end, EndOfChanges(cli, client, options));
+  cli.BeginData();
   v1::ReadChangesResponse page;
   for (int64_t left = options.limit == 0 ? INT64_MAX : options.limit; left > 0 && Interrupted() == 0;) {
     request->set_limit(static_cast<int32_t>(std::min<int64_t>(left, INT32_MAX)));

@@ -4,7 +4,6 @@
 #include "tools/cli_command.h"
 #include "tools/json.h"
 #include "tools/plan_text.h"
-#include "tools/query_text.h"
 
 namespace terrane::tools {
 namespace {
@@ -68,7 +67,7 @@ absl::StatusOr<int> ExplainChunk(Cli& cli, const ChunkName& name) {
     return kExitOk;
   }
   cli.Line(StrCat(name.collection, " ", DescribeRange(response.chunk().range(), named.pattern)));
-  for (const std::string& sentence : response.sentences()) cli.Line("  " + ForTerminal(sentence));
+  for (const std::string& sentence : response.sentences()) cli.Line("  " + EscapeControls(sentence));
   return kExitOk;
 }
 
@@ -85,7 +84,7 @@ absl::StatusOr<int> ShowHistory(Cli& cli, const HistoryOptions& options) {
     const v1::PlacementEvent& event = entry.event();
     const std::string outcome = entry.outcome().empty() ? "" : ": " + entry.outcome();
     cli.Line(StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(event.wall_ms()), absl::UTCTimeZone()),
-                    "  ", ForTerminal(event.text()),
+                    "  ", EscapeControls(event.text()),
                     event.migration_id() == 0 ? "" : StrCat(" (move ", event.migration_id(), outcome, ")")));
   }
   if (history.entries().empty()) cli.Line("the balancer has done nothing yet");
