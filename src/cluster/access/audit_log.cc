@@ -7,7 +7,9 @@
 #include <unistd.h>
 
 #include <cstring>
+#include <utility>
 
+#include "absl/hash/hash.h"
 #include "absl/time/time.h"
 #include "cluster/workload/filter_shape.h"
 #include "common/base/status.h"
@@ -25,6 +27,8 @@ constexpr size_t kAuditFileBytes = size_t{64} << 20;
 constexpr size_t kOldAuditFiles = 9;
 constexpr size_t kLargestArguments = 8192;
 constexpr size_t kLongestResult = 1000;
+// Another proxy may have undone a change. So its repetition counts as idle only for this time after its line.
+constexpr std::chrono::seconds kTimeOfRepetitions{1};
 
 document::Builder AuditEvent(std::string_view event, const Actor& actor, std::string_view command) {
   const absl::Time now = absl::FromUnixMillis(Clock::System()->Wall().count());
@@ -38,6 +42,21 @@ document::Builder AuditEvent(std::string_view event, const Actor& actor, std::st
 void AppendResult(const absl::Status& result, document::Builder* line) {
   line->Append("result", absl::StatusCodeToString(result.code()));
   if (!result.ok()) line->Append("message", Excerpt(MessageOf(result), kLongestResult));
+}
+
+void AppendLeftOut(int64_t lines, document::Builder* line) {
+  if (lines > 0) line->Append("left_out_before", lines);
+}
+
+// The same for the attempts of one command, and for its repetitions.
+std::string WithoutRequestId(const google::protobuf::Message& request) {
+  const std::unique_ptr<google::protobuf::Message> copy(request.New());
+  copy->CopyFrom(request);
+  for (const char* const name : {"request_id", "change_id"}) {
+    if (const auto* const field = copy->GetDescriptor()->FindFieldByName(name))
+      copy->GetReflection()->ClearField(copy.get(), field);
+  }
+  return copy->SerializeAsString();
 }
 
 // Clears the fields that hold secrets or data, and shortens long lists.
@@ -96,21 +115,82 @@ absl::Status AuditLog::Check() const {
   return InvalidArgument("cannot write the audit log ", file_.native(), ": ", std::strerror(errno));
 }
 
-void AuditLog::Began(const Actor& actor, std::string_view command, const google::protobuf::Message& request) {
-  if (file_.empty()) return;
-  document::Builder line = AuditEvent("command", actor, command);
+AuditLog::Command AuditLog::Began(const Actor& actor, std::string_view name, const google::protobuf::Message& request,
+                                  Effect effect) {
+  if (file_.empty()) return {};
+  document::Builder line = AuditEvent("command", actor, name);
   AppendArguments(request, &line);
-  Write(line);
+  return Begin(actor, name, effect == Effect::kOnce ? WithoutRequestId(request) : "", std::move(line), effect);
 }
 
-void AuditLog::Ended(const Actor& actor, std::string_view command, const absl::Status& result) {
-  document::Builder line = AuditEvent("result", actor, command);
+AuditLog::Command AuditLog::Began(const Actor& actor, std::string_view name, std::string_view arguments,
+                                  Effect effect) {
+  if (file_.empty()) return {};
+  document::Builder line = AuditEvent("command", actor, name);
+  const std::string json = document::ToRelaxedJson(arguments);
+  json.size() <= kLargestArguments ? line.AppendDocument("arguments", arguments)
+                                   : line.Append("arguments", Excerpt(json, kLargestArguments));
+  return Begin(actor, name, arguments, std::move(line), effect);
+}
+
+AuditLog::Command AuditLog::Begin(const Actor& actor, std::string_view name, std::string_view given,
+                                  document::Builder line, Effect effect) {
+  Command command{.effect = effect,
+                  .user = std::string(actor.user),
+                  .client = std::string(actor.client),
+                  .name = std::string(name),
+                  .request = actor.request,
+                  .fingerprint = absl::HashOf(actor.user, name, given),
+                  .line = std::move(line)};
+  {
+    const MutexLock lock(budget_mutex_);
+    command.is_announced = idle_commands_.Take(command.user, clock_.Now());
+    if (command.is_announced) AppendLeftOut(idle_commands_.TakeLeftOut(command.user), &command.line);
+  }
+  if (command.is_announced) Write(command.line);
+  return command;
+}
+
+bool AuditLog::IsNews(const Command& command, const absl::Status& result) {
+  if (command.effect == Effect::kNone || (!MayHaveTakenEffect(result) && !command.is_partly_done)) return false;
+  const size_t change = absl::HashOf(command.fingerprint, result.code());
+  const MonotonicTime now = clock_.Now();
+  if (command.effect == Effect::kOnce && change == last_change_ && now < last_change_at_ + kTimeOfRepetitions)
+    return false;
+  last_change_ = change;
+  last_change_at_ = now;
+  return true;
+}
+
+void AuditLog::Ended(Command command, const absl::Status& result) {
+  if (file_.empty()) return;
+  {
+    const MutexLock lock(budget_mutex_);
+    const bool is_news = IsNews(command, result);
+    if (command.is_announced) {
+      if (is_news) idle_commands_.GiveBack(command.user);
+    } else if (is_news) {
+      AppendLeftOut(idle_commands_.TakeLeftOut(command.user), &command.line);
+    } else {
+      return idle_commands_.NoteLeftOut(command.user);
+    }
+  }
+  if (!command.is_announced) Write(command.line);
+  document::Builder line = AuditEvent("result", {command.user, command.client, command.request}, command.name);
   AppendResult(result, &line);
   Write(line);
 }
 
 void AuditLog::LoggedIn(const Actor& actor, std::string_view mechanism) {
-  Write(AuditEvent("login", actor, "Login").Append("mechanism", mechanism));
+  const std::string from = StrCat(actor.client.substr(0, actor.client.rfind(':')), " ", actor.user);
+  document::Builder line = AuditEvent("login", actor, "Login");
+  line.Append("mechanism", mechanism);
+  {
+    const MutexLock lock(budget_mutex_);
+    if (!logins_.Take(from, clock_.Now())) return logins_.NoteLeftOut(from);
+    AppendLeftOut(logins_.TakeLeftOut(from), &line);
+  }
+  Write(line);
 }
 
 void AuditLog::Accessed(const Actor& actor, std::string_view command, std::string_view place) {
@@ -118,11 +198,11 @@ void AuditLog::Accessed(const Actor& actor, std::string_view command, std::strin
 }
 
 void AuditLog::Refused(const Actor& actor, std::string_view command, const absl::Status& why) {
-  const std::optional<int64_t> left_out = refusals_.Take(Clock::System()->Now());
+  const std::optional<int64_t> left_out = refusals_.Take(clock_.Now());
   if (!left_out) return;
   document::Builder line = AuditEvent(absl::IsPermissionDenied(why) ? "denied" : "login_refused", actor, command);
   AppendResult(why, &line);
-  if (*left_out > 0) line.Append("left_out_before", *left_out);
+  AppendLeftOut(*left_out, &line);
   Write(line);
 }
 

@@ -1,5 +1,6 @@
 #include "proxy/mongo/command_table.h"
 
+#include "proxy/mongo/audited.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/read/file_md5_command.h"
 
@@ -15,6 +16,11 @@ Task AtOnce(Command& command) {
 
 Task Acknowledge(Command&) {
   co_return absl::OkStatus();
+}
+
+Task AuditedFsync(Command& command) {
+  const bool locks = command.arguments.IsSet("lock");
+  return locks ? Audited<Fsync, access::Effect::kEachTime>(command) : Fsync(command);
 }
 
 // The most frequent ones come first.
@@ -110,20 +116,20 @@ constexpr KnownCommand kKnownCommands[] = {
     {"hostInfo", AtOnce<HostInfo>, OnCluster(action::kHostInfo)},
     {"serverStatus", AtOnce<ServerStatus>, OnCluster(action::kServerStatus)},
     {"replSetGetConfig", AtOnce<ReplSetGetConfig>, OnCluster(action::kReplSetGetConfig)},
-    {"replSetReconfig", AtOnce<ReplSetReconfig>, OnCluster(action::kConfigureReplicas), kOfAdmin},
-    {"replSetStepDown", ReplSetStepDown, OnCluster(action::kStepDown), kOfAdmin},
-    {"replSetFreeze", AtOnce<ReplSetFreeze>, OnCluster(action::kStepDown), kOfAdmin},
+    {"replSetReconfig", Audited<AtOnce<ReplSetReconfig>>, OnCluster(action::kConfigureReplicas), kOfAdmin},
+    {"replSetStepDown", Audited<ReplSetStepDown, access::Effect::kEachTime>, OnCluster(action::kStepDown), kOfAdmin},
+    {"replSetFreeze", Audited<AtOnce<ReplSetFreeze>>, OnCluster(action::kStepDown), kOfAdmin},
     {"replSetGetStatus", AtOnce<ReplSetGetStatus>, OnCluster(action::kReplSetGetStatus)},
     {"getParameter", AtOnce<GetParameter>, kUser},
     {"terraneCheck", TerraneCheck, kUser},
     {"getDefaultRWConcern", AtOnce<GetDefaultRwConcern>, kUser, kOfAdmin},
     {"setDefaultRWConcern", SetDefaultRwConcern, OnCluster(action::kSetDefaultRwConcern), kOfAdmin},
     {"setFeatureCompatibilityVersion", SetFeatureCompatibilityVersion, OnCluster(action::kFinishUpgrade), kOfAdmin},
-    {"fsync", Fsync, OnCluster(action::kFsync), kOfAdmin},
-    {"fsyncUnlock", FsyncUnlock, OnCluster(action::kUnlock), kOfAdmin},
+    {"fsync", AuditedFsync, OnCluster(action::kFsync), kOfAdmin},
+    {"fsyncUnlock", Audited<FsyncUnlock, access::Effect::kEachTime>, OnCluster(action::kUnlock), kOfAdmin},
     {"getLog", AtOnce<GetLog>, kUser},
-    {"replSetInitiate", ReplSetInitiate, OnCluster(action::kConfigureReplicas), kOfAdmin},
-    {"shutdown", AtOnce<Shutdown>, OnCluster(action::kShutdown), kOfAdmin},
+    {"replSetInitiate", Audited<ReplSetInitiate>, OnCluster(action::kConfigureReplicas), kOfAdmin},
+    {"shutdown", Audited<AtOnce<Shutdown>>, OnCluster(action::kShutdown), kOfAdmin},
     {"getCmdLineOpts", AtOnce<GetCmdLineOpts>, OnCluster(action::kGetCmdLineOpts)},
     {"listCommands", AtOnce<ListCommands>, kUser},
     {"saslStart", AtOnce<SaslStart>, kLogsIn, kStable},
@@ -155,7 +161,7 @@ constexpr KnownCommand kKnownCommands[] = {
     {"connPoolStats", ConnPoolStats, OnCluster(action::kConnPoolStats)},
     {"getDiagnosticData", AtOnce<GetDiagnosticData>, OnCluster(action::kServerStatus), kOfAdmin},
     {"setParameter", AtOnce<SetParameter>, OnCluster(action::kSetParameter), kOfAdmin},
-    {"logRotate", LogRotate, OnCluster(action::kLogRotate), kOfAdmin},
+    {"logRotate", Audited<LogRotate>, OnCluster(action::kLogRotate), kOfAdmin},
 };
 
 constexpr std::pair<std::string_view, std::string_view> kOldSpellings[] = {

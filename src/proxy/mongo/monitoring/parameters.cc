@@ -9,6 +9,7 @@
 #include "document/extended_json.h"
 #include "document/limits.h"
 #include "proxy/mongo/admin.h"
+#include "proxy/mongo/audited.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/protocol/versions.h"
 
@@ -150,13 +151,19 @@ absl::Status SetParameter(Command& command) {
     changes.emplace_back(&*parameter, field.value);
   }
   if (changes.empty()) return Error(Code::kInvalidOptions, "no option found to set");
+  access::AuditLog::Command audited = BeginAudited(command, access::Effect::kNone);
   for (const auto& [parameter, given] : changes) {
-    TERRANE_RETURN_IF_ERROR(ChangeParameter(*parameter, given));
+    if (absl::Status refused = ChangeParameter(*parameter, given); !refused.ok())
+      return EndAudited(command, std::move(audited), std::move(refused));
+    if (!document::Equal(given, parameter->value)) {
+      audited.effect = access::Effect::kOnce;
+      audited.is_partly_done = true;
+    }
     LogInfo("mongo", "a parameter was set",
             {{"name", parameter->name}, {"value", document::ToRelaxedJson(given)}, {"user", command.user()}});
   }
   command.reply.Append("was", changes.front().first->value);
-  return absl::OkStatus();
+  return EndAudited(command, std::move(audited), absl::OkStatus());
 }
 
 }  // namespace terrane::mongo

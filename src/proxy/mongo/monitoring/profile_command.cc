@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "document/expression/expression_decimal.h"
+#include "proxy/mongo/audited.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/read/local_pipeline.h"
 
@@ -42,19 +43,24 @@ absl::Status Profile(Command& command) {
   if (level >= 0 && level <= 2) next.level = static_cast<int>(level);
   TERRANE_RETURN_IF_ERROR(ReadProfileFilter(arguments, &next.filter));
   TERRANE_RETURN_IF_ERROR(arguments.Finish());
-  if (level == next.level || slow || rate || next.filter != before.filter)
-    TERRANE_RETURN_IF_ERROR(command.Require({access::action::kEnableProfiler, database}));
+  const bool sets = level == next.level || slow || rate || next.filter != before.filter;
+  if (sets) TERRANE_RETURN_IF_ERROR(command.Require({access::action::kEnableProfiler, database}));
   command.reply.Append("was", before.level).Append("slowms", static_cast<int32_t>(operations.slow_from().count()));
   command.reply.Append("sampleRate", profiler.sample_rate());
   if (!before.filter.empty()) command.reply.AppendDocument("filter", before.filter);
-  TERRANE_RETURN_IF_ERROR(profiler.Set(database, std::move(next)));
+  if (!sets) return absl::OkStatus();
+
+  const bool changes = next.level != before.level || next.filter != before.filter || slow || rate;
+  access::AuditLog::Command audited = BeginAudited(command, changes ? access::Effect::kOnce : access::Effect::kNone);
+  if (absl::Status refused = profiler.Set(database, std::move(next)); !refused.ok())
+    return EndAudited(command, std::move(audited), std::move(refused));
   profiler.SetSampleRate(share);
   if (slow) {
     const auto ms =
         static_cast<int64_t>(std::min<double>(INT32_MAX, std::max(0.0, document::expression::ToDouble(*slow))));
     operations.SetSlowFrom(std::chrono::milliseconds(ms));
   }
-  return absl::OkStatus();
+  return EndAudited(command, std::move(audited), absl::OkStatus());
 }
 
 }  // namespace terrane::mongo

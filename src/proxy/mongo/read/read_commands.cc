@@ -3,8 +3,10 @@
 
 #include "document/search/meta.h"
 #include "proxy/mongo/admin.h"
+#include "proxy/mongo/audited.h"
 #include "proxy/mongo/collations.h"
 #include "proxy/mongo/commands.h"
+#include "proxy/mongo/outages.h"
 #include "proxy/mongo/read/expression_errors.h"
 #include "proxy/mongo/read/find_options.h"
 #include "proxy/mongo/read/local_pipeline.h"
@@ -30,7 +32,8 @@ Task Find(Command& command) {
     find.clear_hint();
     find.mutable_search()->set_hint_name("_id_");
   }
-  if (command.read.mode() != v1::LINEARIZABLE || command.read.whole_commits()) *find.mutable_read() = command.read;
+  if (command.read.mode() != v1::LINEARIZABLE || command.read.whole_commits() || command.read.or_stale())
+    *find.mutable_read() = command.read;
   CursorOptions options;
   options.single_batch = arguments.Flag("singleBatch");
   options.batch_size =
@@ -38,6 +41,7 @@ Task Find(Command& command) {
   options.never_expires = arguments.Flag("noCursorTimeout");
   arguments.Ignore({"allowPartialResults", "oplogReplay"});
   const bool tails = arguments.Flag("tailable"), awaits = arguments.Flag("awaitData");
+  if (!tails) ReadAllowPartialResults(command);
   if (awaits && !tails) arguments.Fail(Error(Code::kFailedToParse, "awaitData needs tailable"));
   if (tails || FirstField(find.sort()).name == document::kInsertionField) arguments.Refuse({"min", "max", "returnKey"});
   // In MongoDB too, keys come without the id of their record.
@@ -71,11 +75,17 @@ absl::Status KillCursors(Command& command) {
       command.account().grants.Allow({access::action::kKillAnyCursor}) ? std::nullopt : std::optional(command.user());
   ArrayBuilder killed;
   ArrayBuilder not_found;
+  bool has_killed_foreign = false;
   for (const Field& element : Fields(ids)) {
     const std::optional<int64_t> id = element.value.ToInt64();
     if (!id) return Error(Code::kTypeMismatch, "field 'killCursors.cursors.", element.name, "' must be of type long");
-    (command.shared.cursors.Kill(*id, owner) ? killed : not_found).Add(*id);
+    const std::optional<Cursors::Facts> cursor = command.shared.cursors.FactsOf(*id);
+    const bool is_killed = command.shared.cursors.Kill(*id, owner);
+    has_killed_foreign = has_killed_foreign || (is_killed && cursor && cursor->user != command.user());
+    (is_killed ? killed : not_found).Add(*id);
   }
+  if (has_killed_foreign)
+    EndAudited(command, BeginAudited(command, access::Effect::kEachTime), absl::OkStatus()).IgnoreError();
   command.reply.Append("cursorsKilled", killed).Append("cursorsNotFound", not_found);
   command.reply.Append("cursorsAlive", ArrayBuilder()).Append("cursorsUnknown", ArrayBuilder());
   return absl::OkStatus();

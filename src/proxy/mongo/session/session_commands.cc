@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "net/rpc/scram.h"
+#include "proxy/mongo/audited.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/monitoring/proxy_questions.h"
 
@@ -167,9 +168,11 @@ Task KillSessions(Command& command) {
   v1::ProxyAnswers answers;
   TERRANE_CO_RETURN_IF_ERROR(ChooseSessionsToKill(command, question.mutable_kill_sessions()));
   const bool all_proxies = command.FollowsMongoDb();
-  TERRANE_CO_RETURN_IF_ERROR(co_await AskProxies(command, question, all_proxies, &answers));
-  AppendIncomplete(command, answers);
-  co_return absl::OkStatus();
+  const bool of_others = command.account().grants.Allow({access::action::kKillAnySession});
+  access::AuditLog::Command audited = BeginAudited(command, of_others ? access::Effect::kOnce : access::Effect::kNone);
+  const absl::Status status = co_await AskProxies(command, question, all_proxies, &answers);
+  if (status.ok()) AppendIncomplete(command, answers);
+  co_return EndAudited(command, std::move(audited), status);
 }
 
 Task ReportSessions(Command& command, const Field& stage, Documents* documents) {
