@@ -122,9 +122,9 @@ bool MayUseUserRoles(std::string_view bson) {
   return bson.find("$$USER_ROLES") != std::string_view::npos;
 }
 
-std::string WithUserRoles(std::string_view stages, const std::string* value) {
+std::string WithUserRoles(std::string_view stages, const frames::UserRoles* reader) {
   if (!MayUseUserRoles(stages)) return std::string(stages);
-  const std::string roles = value != nullptr ? *value : ArrayBuilder().Finish();
+  const std::string roles = reader != nullptr ? reader->variable : ArrayBuilder().Finish();
   query::Variables variables;
   variables.Define(kUserRolesVariable, document::ValueView(Type::kArray, roles));
   return variables.InPipeline(stages);

@@ -6,6 +6,7 @@
 
 #include "cluster/access/roles.h"
 #include "document/builder.h"
+#include "net/frames/call.h"
 
 namespace terrane::access {
 
@@ -23,7 +24,7 @@ std::string UserRolesValue(const Roles& roles);
 // False only if no expression in it can use the variable.
 bool MayUseUserRoles(std::string_view bson);
 // The stages with this value in the place of the variable. Null: an empty array.
-std::string WithUserRoles(std::string_view stages, const std::string* value = nullptr);
+std::string WithUserRoles(std::string_view stages, const frames::UserRoles* reader = nullptr);
 
 // An array of {resource, actions}. Privileges on time series are left out, because there are none.
 absl::StatusOr<Privileges> PrivilegesOfMongo(std::string_view array);

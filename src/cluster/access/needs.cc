@@ -6,6 +6,7 @@
 #include "cluster/access/mongo_roles.h"
 #include "cluster/access/rights.h"
 #include "common/base/status.h"
+#include "common/limits/stream_collection.h"
 #include "document/extended_json.h"
 #include "document/pipeline/pipeline.h"
 #include "document/pipeline_target.h"
@@ -229,7 +230,23 @@ absl::Status CheckPipeline(const Grants& grants, std::string_view collection, st
   const absl::StatusOr<document::PipelineTarget> target = document::TargetOf(*stage);
   if (!target.ok()) return absl::OkStatus();
   const Actions writes = action::kInsert | (stage->name == "$out" ? action::kRemove : action::kUpdate);
-  return require(Need::On(target->FullName(collection), writes | If(bypasses, action::kBypassValidation)));
+  const std::string name = target->FullName(collection);
+  if (stage->name == "$out" && name == kStreamCollection) TERRANE_RETURN_IF_ERROR(require({action::kFind}));
+  return require(Need::On(name, writes | If(bypasses, action::kBypassValidation)));
+}
+
+absl::Status CheckCommandOnPositions(const Grants& grants, const Message& command, const Require& require) {
+  const auto* const type = command.GetDescriptor();
+  const Rule& rule = RuleFor(type);
+  const auto* const rename = dynamic_cast<const v1::RenameCollectionRequest*>(&command);
+  const bool reaches_them = TextOfField(command, rule.collection) == kStreamCollection ||
+                            (rename != nullptr && rename->to() == kStreamCollection);
+  const bool spares_them = type == v1::CreateUnshardedRequest::descriptor() ||
+                           type == v1::DropIndexRequest::descriptor() || type == v1::CheckRequest::descriptor() ||
+                           type == v1::CompactRequest::descriptor();
+  if (!reaches_them || spares_them || grants.Allow({action::kFind}) || grants.Allow({rule.actions, "", "", rule.need}))
+    return absl::OkStatus();
+  return require({action::kFind});
 }
 
 std::string_view PlaceOfRole(const Account& account, std::string_view database) {

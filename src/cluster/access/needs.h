@@ -21,6 +21,11 @@ Actions ActionsOf(const v1::FindAndModifyRequest& request);
 absl::Status CheckPipeline(const Grants& grants, std::string_view collection, std::string_view stages, bool bypasses,
                            const Require& require);
 
+// A command that drops, replaces or restricts kStreamCollection reaches the positions of all streams. So it needs the
+// right to read all their scopes, unless its user may do the same to every collection.
+absl::Status CheckCommandOnPositions(const Grants& grants, const google::protobuf::Message& command,
+                                     const Require& require);
+
 // Whether the account may do this to a user with this database and these roles.
 bool MayManage(const Account& account, Actions actions, std::string_view database, const Roles& roles);
 // The database on which the account needs rights for a role of this database, or of the cluster.

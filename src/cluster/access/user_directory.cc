@@ -102,11 +102,11 @@ void UserDirectory::Apply(const v1::WatchEvent& event) {
   Accounts next;
   for (const v1::User& user : event.users().users()) {
     const auto before = accounts_.find(user.name());
+    const Grants grants =
+        mode_ == LoginMode::kOptional ? AccountOfEveryone()->grants : Grants(user.roles(), *custom, RoleRightsOf(user));
     next[user.name()] = std::make_shared<const Account>(Account{
-        user,
-        mode_ == LoginMode::kOptional ? AccountOfEveryone()->grants : Grants(user.roles(), *custom, RoleRightsOf(user)),
-        before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0),
-        std::make_shared<const std::string>(UserRolesValue(WithIncluded(user.roles(), *custom))),
+        user, grants, before != accounts_.end() ? before->second->running : std::make_shared<std::atomic<int64_t>>(0),
+        std::make_shared<const UserRights>(UserRolesValue(WithIncluded(user.roles(), *custom)), grants),
         RestrictionsOf(user, *custom)});
   }
   accounts_ = std::move(next);

@@ -16,6 +16,7 @@
 #include "cluster/access/passwords.h"
 #include "cluster/access/restrictions.h"
 #include "cluster/access/user_names.h"
+#include "cluster/access/user_rights.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "net/frames/origin.h"
@@ -33,8 +34,8 @@ struct Account {
   Grants grants;
   // The user's requests at this proxy. Shared with earlier and later versions of the account. Null: they are not limited.
   std::shared_ptr<std::atomic<int64_t>> running;
-  std::shared_ptr<const std::string> roles_variable = nullptr;  // as frames::Call::user_roles
-  Restrictions restrictions = {};                               // its own, and those of its roles
+  std::shared_ptr<const UserRights> rights = nullptr;  // as frames::Call::user_roles
+  Restrictions restrictions = {};                      // its own, and those of its roles
 };
 using SharedAccount = std::shared_ptr<const Account>;
 

@@ -9,6 +9,7 @@
 #include "common/base/hybrid_clock.h"
 #include "common/base/status.h"
 #include "common/limits/change_scope.h"
+#include "common/limits/stream_collection.h"
 #include "document/builder.h"
 #include "document/collation.h"
 #include "document/pipeline/run.h"
@@ -184,6 +185,7 @@ class ChangeMerge {
     const v1::ShardChange& change = *placed.of_document;
     const CollectionName* const name = NameAt(change.collection_id(), change.time());
     if (name == nullptr || !IsInScope(name->name(), round_.scope) || LeavesOut(name->name())) return absl::OkStatus();
+    if (round_.without_positions && name->name() == kStreamCollection) return absl::OkStatus();
     if (!v1::ShardChange::Kind_IsValid(change.kind()))
       return absl::UnimplementedError("a shard is newer than this proxy");
     Builder event = BeginEvent(placed.position, kOperationTypes[static_cast<size_t>(change.kind())]);

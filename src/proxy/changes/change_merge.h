@@ -33,7 +33,8 @@ struct ChangeRound {
   v1::ReadChangesRequest::PreImages pre_images = v1::ReadChangesRequest::OFF;
   bool expanded = false;
   bool without_internal = false;
-  int32_t limit = 0;  // of events; 0: none
+  bool without_positions = false;  // leaves out the documents of kStreamCollection
+  int32_t limit = 0;               // of events; 0: none
   query::Pipeline pipeline;
   bool splits_events = false;           // after the pipeline
   std::function<absl::Status()> check;  // as in query::RunSettings

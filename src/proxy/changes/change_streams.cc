@@ -118,6 +118,9 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       round_ = *std::move(parsed);
       round_->check = [this] { return StillWanted(); };
       if (request_.look_up()) round_->look_up = std::bind_front(&Reading::LookUp, this);
+      // Most events do not tell the scope of their position.
+      const access::UserRights* const rights = access::UserRights::Of(&call_);
+      round_->without_positions = rights != nullptr && !rights->visible_positions().empty();
       opens_ = round_->from.time == 0;
       wait_until_ = began_ + milliseconds(request_.max_wait_ms());
       deadline_ = call_.DeadlineOr(milliseconds(request_.max_wait_ms()) + parts_.default_deadline);

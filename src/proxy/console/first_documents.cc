@@ -22,6 +22,7 @@ class ShownDocuments final : public proxy::FindStream {
   ShownDocuments(const frames::Call& call, v1::FindRequest its_find)
       : find(std::move(its_find)), call_(call.deadline()) {
     call_.SetId(call.id());
+    call_.SetUserRoles(call.user_roles());
     find.set_format(v1::EXTENDED_JSON);
     find.set_limit(kShownDocuments + 1);
   }

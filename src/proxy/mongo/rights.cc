@@ -1,5 +1,6 @@
 #include "proxy/mongo/rights.h"
 
+#include "common/limits/stream_collection.h"
 #include "proxy/mongo/monitoring/profiler.h"
 
 namespace terrane::mongo {
@@ -16,6 +17,10 @@ std::string_view FieldsOrNothing(const std::optional<ValueView>& value) {
 }
 
 Need NeedOnCollection(const Command& command, std::string_view collection, access::Actions actions) {
+  // The copy would lack the positions that the user may not see.
+  if (actions == access::action::kConvertToCapped &&
+      StrCat(command.request.database, ".", collection) == kStreamCollection)
+    return {actions | access::action::kFind};
   if ((actions & access::action::kFind) != 0 && collection == kProfileCollection &&
       command.shared.proxy.routes->Get()->FindCollection(StrCat(command.request.database, ".", collection)) == nullptr)
     actions |= kReadsProfile;

@@ -26,14 +26,15 @@ bool HasVariables(Command& command) {
 }
 
 Task ComputeVariables(Command& command, std::string_view let) {
-  const std::string* const roles = command.call().user_roles().get();
+  const frames::UserRoles* const roles = command.call().user_roles().get();
   Builder values;
   if (MentionsVariable(command, "CLUSTER_TIME")) {
     HybridClock& clock = *command.shared.proxy.hybrid_clock;
     values.Append("CLUSTER_TIME", TimestampOf(std::max(clock.Latest(), HybridSpan(clock.Present()))));
   }
   if (MentionsVariable(command, access::kUserRolesVariable))
-    values.AppendArray(access::kUserRolesVariable, roles != nullptr ? std::string_view(*roles) : kEmptyDocument);
+    values.AppendArray(access::kUserRolesVariable,
+                       roles != nullptr ? std::string_view(roles->variable) : kEmptyDocument);
   if (command.variables.empty()) command.variables = values.Finish();
   if (let.empty()) co_return absl::OkStatus();
   for (const Field& field : Fields(let)) {

@@ -6,13 +6,14 @@
 #include "proxy/read/read_statements.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/router.h"
+#include "proxy/within_rights.h"
 
 namespace terrane::proxy {
 
 void RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response,
               std::function<void(absl::Status)> done) {
   if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
-  auto filter = context.collection->FilterOf(request.format(), request.filter());
+  auto filter = VisibleFilter(context, request.format(), request.filter());
   if (!filter.ok()) return done(filter.status());
   auto plan = PlanFilter(context.collection->pattern, *filter, context.NowMs());
   if (!plan.ok()) return done(plan.status());

@@ -11,6 +11,7 @@
 #include "proxy/route/routed_call.h"
 #include "proxy/route/router.h"
 #include "proxy/route/walk_piece.h"
+#include "proxy/within_rights.h"
 
 namespace terrane::proxy {
 namespace {
@@ -122,7 +123,7 @@ void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1:
                         v1::ErrorDetail::IS_A_VIEW));
   }
   if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
-  auto filter = context.collection->FilterOf(request.format(), request.filter());
+  auto filter = VisibleFilter(context, request.format(), request.filter());
   if (!filter.ok()) return done(filter.status());
   auto sort = ToBson(request.format(), request.sort(), "sort", v1::ErrorDetail::BAD_FILTER);
   if (!sort.ok()) return done(sort.status());

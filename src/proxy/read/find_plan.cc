@@ -11,6 +11,7 @@
 #include "document/sort_order.h"
 #include "net/rpc/status.h"
 #include "proxy/read/plan_collector.h"
+#include "proxy/within_rights.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::proxy {
@@ -20,7 +21,7 @@ absl::StatusOr<FindPlan> PlanFind(const StatementContext& context, v1::DocumentF
   TERRANE_RETURN_IF_ERROR(CheckRead(read));
   const int64_t now_ms = context.NowMs();
   FindPlan plan;
-  TERRANE_ASSIGN_OR_RETURN(plan.filter, context.collection->FilterOf(format, filter));
+  TERRANE_ASSIGN_OR_RETURN(plan.filter, VisibleFilter(context, format, filter));
   TERRANE_ASSIGN_OR_RETURN(plan.keys, PlanFilter(context.collection->pattern, plan.filter, now_ms));
   if (projection.empty()) return plan;
   TERRANE_ASSIGN_OR_RETURN(PlannedProjection planned, PlanProjection(format, projection, plan.filter, now_ms));

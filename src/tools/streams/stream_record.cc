@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "common/limits/stream_collection.h"
 #include "document/builder.h"
 
 namespace terrane::tools {
@@ -13,7 +14,7 @@ namespace {
 constexpr std::array<std::pair<std::string_view, std::string StreamRecord::*>, 8> kTextsOfStream = {{
     {"_id", &StreamRecord::name},
     {"cluster", &StreamRecord::cluster},
-    {"scope", &StreamRecord::scope},
+    {kScopeOfStream, &StreamRecord::scope},
     {"target", &StreamRecord::target},
     {"options", &StreamRecord::options},
     {"run", &StreamRecord::run},

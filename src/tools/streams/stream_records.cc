@@ -53,6 +53,10 @@ absl::StatusOr<uint32_t> StreamRecords::Claim(const StreamRecord& record) {
   if (!created.ok() && !absl::IsAlreadyExists(created)) return AboutStreamRecords(created);
   const auto stored = client_.Replace(kStreamCollection, FilterOfStream(record.name).Finish(), DocumentOfStream(record),
                                       /*upsert=*/true, call_);
+  if (absl::IsAlreadyExists(stored.status())) {
+    return FailedPrecondition("the name ", record.name,
+                              " belongs to another stream, whose scope this user may not read. Choose another --name");
+  }
   if (!stored.ok()) return AboutStreamRecords(stored.status());
   TERRANE_ASSIGN_OR_RETURN(const v1::ListCollectionsResponse all, client_.ListCollections(call_));
   for (const v1::CollectionInfo& info : all.collections()) {
