@@ -5,6 +5,7 @@
 #include "absl/hash/hash.h"
 #include "cluster/access/needs.h"
 #include "cluster/access/rights.h"
+#include "cluster/access/view_reach.h"
 #include "common/base/status.h"
 #include "common/limits/request_settings.h"
 #include "net/frames/frame.h"
@@ -123,6 +124,13 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
   if (absl::Status right = Authorize(**account, users_, request); !right.ok())
     return Refuse({user, client}, rule.name, std::move(right));
 
+  if (rule.kind == Rule::Kind::kCommand && options_.reads_of_view != nullptr) {
+    const access::Require require = [&](const Need& need) { return (*account)->Check(need, rule.name); };
+    if (absl::Status right = CheckNewSourceOfView((*account)->grants, request, options_.reads_of_view, require);
+        !right.ok())
+      return Refuse({user, client}, rule.name, std::move(right));
+  }
+
   if (options_.writes_are_locked() && ChangesData(statement)) return Unavailable(kWritesAreLocked);
   Operation operation = OperationOf(statement, rule);
   if (operation.limited && blocks_.any() && !ResumesStatement(statement))
@@ -134,11 +142,12 @@ absl::Status Guard::Enter(const frames::Arrival& arrival, frames::Call* call) {
     if (audits_access()) NoteAccessOf({user, client, call->id()}, statement);
     return absl::OkStatus();
   }
-  operation.ended = [this, user, client, call, &rule](const absl::Status& result) {
-    audit_.Ended({user, client, call->id()}, rule.name, result);
-  };
+  const Effect effect = EffectOf(request, operation.account->grants);
+  const auto audited = std::make_shared<AuditLog::Command>();
+  operation.ended = [this, audited](const absl::Status& result) { audit_.Ended(std::move(*audited), result); };
   TERRANE_RETURN_IF_ERROR(Begin(std::move(operation), call));
-  audit_.Began({user, client, call->id()}, rule.name, request);
+  *audited = audit_.Began({user, client, call->id()}, rule.name, request, effect);
+  if (audits_access()) NoteAccessOf({user, client, call->id()}, request);
   return absl::OkStatus();
 }
 
@@ -175,8 +184,10 @@ void Guard::NoteAccess(const Actor& actor, std::string_view what, const Need& ne
 
 void Guard::NoteAccessOf(const Actor& actor, const Message& statement) {
   const Rule& rule = RuleFor(statement.GetDescriptor());
-  if (rule.actions == action::kAll) return;
   std::set<std::string> noted;
+  if (rule.reads_documents)
+    return NoteAccess(actor, rule.name, Need::On(TextOfField(statement, rule.collection), action::kFind), &noted);
+  if (rule.actions == action::kAll || rule.kind == Rule::Kind::kCommand) return;
   const auto note = [&](const Need& need) {
     NoteAccess(actor, rule.name, need, &noted);
     return absl::OkStatus();
@@ -192,7 +203,7 @@ void Guard::NoteLogin(const Actor& actor, std::string_view mechanism) {
 
 absl::Status Guard::Begin(Operation operation, frames::Call* call) {
   const std::string_view name = operation.query.operation;
-  call->SetUserRoles(operation.account->roles_variable);
+  call->SetUserRoles(operation.account->rights);
   return Refuse({}, name, operations_.Begin(std::move(operation), call));
 }
 

@@ -28,6 +28,9 @@ class Rules {
     AddCluster();
     AddPlacement();
     AddAccess();
+    // The bounds of new chunks are values of documents, and findings quote them. A rename moves them out of a chosen place.
+    MarkReaders<v1::ReadChunksRequest, v1::SaveChunksRequest, v1::SaveChangesRequest, v1::ReshardRequest,
+                v1::SplitChunkRequest, v1::CheckRequest, v1::VerifyCollectionRequest, v1::RenameCollectionRequest>();
   }
   const Rule& For(const Descriptor* request) const {
     const auto found = rules_.find(request);
@@ -55,6 +58,11 @@ class Rules {
                          request->FindFieldByName("sort"),
                          request->FindFieldByName("format")};
     }
+  }
+
+  template <typename... Requests>
+  void MarkReaders() {
+    for (const Descriptor* request : {Requests::descriptor()...}) rules_[request].reads_documents = true;
   }
 
   void AddDocuments() {
@@ -109,15 +117,18 @@ class Rules {
                               Need::Kind::kOne);
     Add<v1::DecideMigrationRequest, v1::AbortMigrationRequest, v1::PauseMigrationRequest>(action::kMoveChunk,
                                                                                           Kind::kCommand);
-    Add<v1::VerifyCollectionRequest, v1::ChangeReplicaRequest, v1::ChangeMetadataNodeRequest>(
-        action::kConfigureReplicas, Kind::kCommand);
+    Add<v1::VerifyCollectionRequest>(action::kConfigureReplicas, Kind::kCommand, "collection");
+    Add<v1::ChangeReplicaRequest, v1::ChangeMetadataNodeRequest>(action::kConfigureReplicas, Kind::kCommand);
     Add<v1::StepDownRequest>(action::kStepDown, Kind::kCommand);
     Add<v1::FinishUpgradeRequest, v1::UpgradeLibrariesRequest>(action::kFinishUpgrade, Kind::kCommand);
     Add<v1::SetSettingRequest>(action::kSetSetting, Kind::kCommand);
-    Add<v1::GetCatalogRequest, v1::ReadChunksRequest, v1::SaveChunksRequest, v1::NoteBackupRequest>(action::kBackUp,
-                                                                                                    Kind::kCommand);
-    Add<v1::GetHistoryRequest, v1::SaveChangesRequest>(action::kBackUp, Kind::kLook);
+    Add<v1::GetCatalogRequest, v1::NoteBackupRequest>(action::kBackUp, Kind::kCommand);
+    Add<v1::ReadChunksRequest, v1::SaveChunksRequest>(action::kBackUp | action::kFind, Kind::kCommand);
+    Add<v1::GetHistoryRequest>(action::kBackUp, Kind::kLook);
+    Add<v1::SaveChangesRequest>(action::kBackUp | action::kFind, Kind::kLook);
     Add<v1::InspectGroupRequest, v1::CheckFilesRequest, v1::SupplyFileRequest>(action::kAll, Kind::kLook);
+    Add<v1::RenewStepRequest>(action::kAll, Kind::kLook);
+    Add<v1::CatalogStepRequest>(action::kAll, Kind::kCommand);
     Add<v1::RestoreCollectionRequest, v1::LoadChunksRequest, v1::RecoverGroupRequest>(action::kAll, Kind::kCommand);
   }
 
@@ -185,6 +196,8 @@ absl::Status Authorize(const Account& account, const UserDirectory& users, const
   if (ChangesCollectionAsWriter(rule, statement))
     TERRANE_RETURN_IF_ERROR(require(Need::On(place, action::kBlockWrites)));
   TERRANE_RETURN_IF_ERROR(require(Need::On(place, rule.actions, rule.need)));
+  if (rule.kind == Rule::Kind::kCommand)
+    TERRANE_RETURN_IF_ERROR(CheckCommandOnPositions(account.grants, statement, require));
   return CheckContent(account, users, statement, require);
 }
 

@@ -26,6 +26,8 @@ struct Rule {
   const google::protobuf::FieldDescriptor* filter = nullptr;
   const google::protobuf::FieldDescriptor* sort = nullptr;
   const google::protobuf::FieldDescriptor* format = nullptr;
+  // Although it is no query, it hands out documents or their values. So the audit log records it as an access.
+  bool reads_documents = false;
 };
 
 // A request that has no rule of its own needs an administrator of the cluster, and its name is "Unknown".

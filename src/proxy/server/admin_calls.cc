@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <future>
+#include <set>
 
 #include "absl/strings/numbers.h"
 #include "cluster/access/rights.h"
@@ -10,6 +11,7 @@
 #include "net/rpc/leader_client.h"
 #include "proxy/server/diagnostics_service.h"
 #include "proxy/server/questions.h"
+#include "proxy/server/quoted_values.h"
 #include "proxy/server/visible_parts.h"
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/backup.pb.h"
@@ -76,7 +78,7 @@ absl::Status AdminCalls::Run(const frames::Call& call, std::string_view client, 
   if (IsOneOf<v1::ListQueriesRequest, v1::ListIndexUsesRequest, v1::ResetQueriesRequest, v1::BlockQueryRequest>(
           request))
     workload_.Report();
-  TERRANE_RETURN_IF_ERROR(PassOnForUser(call, request, response));
+  TERRANE_RETURN_IF_ERROR(HideOrAudit(call, client, request, PassOnForUser(call, request, response), response));
   if (IsOneOf<v1::ResetQueriesRequest>(request)) LetAllProxiesReport();
   if (auto* const status = dynamic_cast<v1::StatusResponse*>(response)) complete_status_(status);
   if (IsOneOf<v1::UserChangeResponse, v1::RestoreUsersResponse, v1::DropCollectionResponse>(*response)) {
@@ -96,6 +98,31 @@ void AdminCalls::LetAllProxiesReport() {
   const auto asked = std::make_shared<std::promise<void>>();
   questions_->Ask(question, /*all_proxies=*/true, &answers, [asked](const absl::Status&) { asked->set_value(); });
   asked->get_future().wait();
+}
+
+absl::Status AdminCalls::HideOrAudit(const frames::Call& call, std::string_view client, const Message& request,
+                                     const absl::Status& result, Message* response) {
+  const access::Account* const account = access::AccountOf(call);
+  if (account == nullptr || (account->grants.Allow({access::action::kFind}) && !guard_.audits_access())) return result;
+  const access::Rule& rule = access::RuleFor(request.GetDescriptor());
+  std::set<std::string> noted;
+  const MayShowValues may_show = [&](std::string_view place) {
+    const access::Need need = access::Need::On(place, access::action::kFind);
+    if (!account->grants.Allow(need)) return false;
+    if (guard_.audits_access()) guard_.NoteAccess({account->user.name(), client, call.id()}, rule.name, need, &noted);
+    return true;
+  };
+  const std::string_view place = access::TextOfField(request, rule.collection);
+  if (result.ok()) HideQuotedValues(may_show, place, response);
+  return HideQuotedValues(may_show, place, result);
+}
+
+void AdminCalls::HideInFinding(const frames::Call& call, std::string_view collection, Message* event) {
+  const access::Account* const account = access::AccountOf(call);
+  const MayShowValues may_show = [account](std::string_view place) {
+    return account == nullptr || account->grants.Allow(access::Need::On(place, access::action::kFind));
+  };
+  HideQuotedValues(may_show, collection, event);
 }
 
 absl::Status AdminCalls::PassOnForUser(const frames::Call& call, const Message& request, Message* response) {
@@ -132,6 +159,7 @@ absl::Status AdminCalls::ListFindings(const frames::Call& call, const Message& r
     context->AddMetadata(rpc::kPassedOnKey, "1");
     v1::CheckEvent event;
     return rpc::ReadMethod(channel.get(), context, request, &event, [&] {
+      HideInFinding(call, access::TextOfField(request, access::RuleFor(request.GetDescriptor()).collection), &event);
       if (event.kind() == v1::CheckEvent::FINDING && findings->size() < kMostFindings)
         findings->push_back(event.text());
       return !call.cancelled();

@@ -41,7 +41,7 @@ class AdminCalls {
         questions_(questions) {}
 
   // Calls the method that takes this type of request; `response` must have the type that it gives. `client` is the address
-  // of the caller, and needed for logins only.
+  // of the caller, for logins and the audit log.
   // Blocks, unless IsLocal. A request is repeated when the leader changes, if that does no harm.
   absl::Status Run(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
                    google::protobuf::Message* response);
@@ -49,13 +49,18 @@ class AdminCalls {
   // Cluster.Verify or Cluster.Check. Blocks.
   absl::Status ListFindings(const frames::Call& call, const google::protobuf::Message& request,
                             std::vector<std::string>* findings);
+  // Removes from one of their events what the user of the call may not read. An empty `collection` stands for all.
+  static void HideInFinding(const frames::Call& call, std::string_view collection, google::protobuf::Message* event);
 
  private:
   // Until a proxy has heard of a reset of the queries, the leader drops those that it reports.
   void LetAllProxiesReport();
   absl::Status RunLocal(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
                         google::protobuf::Message* response);
-  // PassOn, without what the user of the call may not see.
+  // Removes the quotes of documents that the user of the call may not read, and records the others in the audit log.
+  absl::Status HideOrAudit(const frames::Call& call, std::string_view client, const google::protobuf::Message& request,
+                           const absl::Status& result, google::protobuf::Message* response);
+  // PassOn, without the collections, users and roles that the user of the call may not see.
   absl::Status PassOnForUser(const frames::Call& call, const google::protobuf::Message& request,
                              google::protobuf::Message* response);
   absl::Status PassOn(const frames::Call& call, const google::protobuf::Message& request,

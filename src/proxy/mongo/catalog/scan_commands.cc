@@ -59,7 +59,12 @@ Task Validate(Command& command) {
     const std::string filter = Object("$nor", ArrayBuilder().AddDocument(options->validator())).Finish();
     const absl::Status counted = co_await MeasureMatches(command, filter, &invalid);
     if (!counted.ok() && !absl::IsInvalidArgument(counted)) co_return counted;
-    if (!counted.ok()) warnings.Add(StrCat("the validator fails for a document: ", MessageOf(counted)));
+    // The error of an expression quotes its operand.
+    const bool may_read = command.account().grants.Allow(access::Need::On(command.collection, access::action::kFind));
+    if (!counted.ok()) {
+      warnings.Add(StrCat("the validator fails for a document: ",
+                          may_read ? MessageOf(counted) : "the details need the action find"));
+    }
   }
   if (invalid.documents > 0) warnings.Add("some documents do not match the validator");
   for (const std::string& finding : findings) errors.Add(finding);

@@ -6,6 +6,7 @@
 #include "proxy/mongo/monitoring/activity.h"
 #include "proxy/mongo/monitoring/proxy_questions.h"
 #include "proxy/mongo/monitoring/shown_command.h"
+#include "proxy/mongo/monitoring/written_values.h"
 #include "proxy/mongo/read/expression_errors.h"
 #include "proxy/mongo/read/local_pipeline.h"
 #include "proxy/mongo/server/replica_set.h"
@@ -29,6 +30,7 @@ Task AskForActivity(Command& command, const v1::ProxyQuestion& question, bool al
   TERRANE_CO_RETURN_IF_ERROR(co_await AskProxies(command, question, all_proxies, &answers));
   AppendIncomplete(command, answers);
   *documents = ActivityIn(command.shared, question.activity(), &answers);
+  HideWrittenValues(command, documents);
   co_return absl::OkStatus();
 }
 
@@ -96,14 +98,15 @@ Task KillOp(Command& command) {
 
   access::AuditLog& audit = command.shared.proxy.guard->audit();
   const access::Actor actor{command.user(), command.peer.origin.address, command.call().id()};
-  v1::CancelOperationRequest audited;
-  audited.set_id(frames::RequestIdText(question.cancel()));
+  v1::CancelOperationRequest cancel;
+  cancel.set_id(frames::RequestIdText(question.cancel()));
   const std::string_view name = access::RuleFor(v1::CancelOperationRequest::descriptor()).name;
-  audit.Began(actor, name, audited);
+  access::AuditLog::Command audited =
+      audit.Began(actor, name, cancel, access::EffectOf(cancel, command.account().grants));
   v1::ProxyAnswers answers;
   const absl::Status status = co_await AskProxies(command, question, /*all_proxies=*/true, &answers);
   const bool found = std::ranges::any_of(answers.answers(), &v1::ProxyAnswer::cancelled);
-  audit.Ended(actor, name, found || !status.ok() ? status : NotFound("no such request is running"));
+  audit.Ended(std::move(audited), found || !status.ok() ? status : NotFound("no such request is running"));
 
   // As in MongoDB, an operation that has ended is no error.
   command.reply.Append("info", found ? "attempting to kill op" : "no such operation was found");

@@ -10,8 +10,10 @@
 #include "document/bytes.h"
 #include "document/filter.h"
 #include "document/pipeline/pipeline.h"
+#include "net/frames/missing_shards.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/collations.h"
+#include "proxy/mongo/monitoring/written_values.h"
 #include "proxy/mongo/protocol/cluster_time.h"
 #include "proxy/mongo/read/change_stream.h"
 #include "proxy/mongo/read/expression_errors.h"
@@ -34,6 +36,7 @@ Results& NewResults(const Command& command, Cursor* cursor) {
   cursor->results->call().Attach(cursor->snapshot);
   cursor->results->call().SetId(command.call().id());
   cursor->results->call().SetUserRoles(command.call().user_roles());
+  cursor->results->call().AllowMissingShards(command.call().missing_shards());
   cursor->results->call().waivers() = command.call().waivers();
   return *cursor->results;
 }
@@ -152,6 +155,12 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
     cursor->has_sorted = cursor->has_sorted || work.sorts;
     command.call().AddWork(std::move(work));
     TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(batch->bytes, &memory));
+    if (const auto& missing = command.call().missing_shards();
+        missing != nullptr && !filled.ok() && CodeOf(filled.status()) == Code::kMaxTimeMsExpired) {
+      missing->Add("");
+      cursor->results.reset();
+      co_return absl::OkStatus();
+    }
     if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
     if (*filled == Results::Filled::kWaiting) {
       TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
@@ -266,7 +275,10 @@ Task MakeUnstored(Command& command, Documents* documents) {
   if (IsProfile(command.collection))
     *documents = command.shared.profiler.EntriesOf(access::DatabaseIn(command.collection));
   if (documents->empty()) co_return absl::OkStatus();
-  co_return command.Require(access::Need::On(command.collection, kReadsProfile, access::Need::Kind::kOne));
+  TERRANE_CO_RETURN_IF_ERROR(
+      command.Require(access::Need::On(command.collection, kReadsProfile, access::Need::Kind::kOne)));
+  HideWrittenValues(command, documents);
+  co_return absl::OkStatus();
 }
 
 // Mistakes in the pipeline are reported also if there are no documents.
@@ -300,6 +312,10 @@ void AppendBatch(Command& command, std::string_view name, std::span<const std::s
     cursor.append(element.data(), static_cast<size_t>(end - element.data())).append(documents[i]);
   }
   document::CloseDocument(array, &cursor);
+  if (const auto& missing = command.call().missing_shards(); missing != nullptr && missing->Any()) {
+    head(Type::kBool, "partialResultsReturned", &cursor);
+    cursor += '\1';
+  }
   head(Type::kInt64, "id", &cursor);
   document::AppendLittle(id, &cursor);
   head(Type::kString, "ns", &cursor);
@@ -328,7 +344,8 @@ CursorOptions ReadCursorOptions(Command& command, int64_t usual_batch_size) {
 
 Task AnswerWithFind(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
   const bool one = find.limit() == 1 && options.batch_size > 0 && find.skip() == 0 && find.sort().empty() &&
-                   find.search().hint_name().empty() && find.search().hint_key().empty();
+                   find.search().hint_name().empty() && find.search().hint_key().empty() &&
+                   command.call().missing_shards() == nullptr;
   Task stored = one ? AnswerWithFirstMatch(command, find) : AnswerWithMatches(command, find, options);
   const absl::Status status = co_await std::move(stored);
   if (!IsMissingCollection(status)) co_return status;
@@ -401,6 +418,7 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   }
   access::ContinueQuery(command.call(), cursor->shape);
   if (cursor->tail != nullptr) co_return co_await AnswerWithMoreOfTail(command, id, cursor->tail.get(), batch_size);
+  command.call().AllowMissingShards(cursor->results->call().missing_shards());
   Batch batch{.most_documents = batch_size,
               .is_streamed = command.request.allows_more_answers && !cursor->in_transaction};
   absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();

@@ -92,10 +92,13 @@ Task TellOfKeyValues(Command& command, const document::ShardKeyPattern& pattern,
   if (sums.empty()) co_return Error(Code::kIllegalOperation, command.collection, " has no documents to analyze");
   if (PartOfResult(sums, "arrays").AsBool())
     co_return Error(Code::kBadValue, pattern.ToString(), " cannot be a shard key: a document has an array in it");
+  const bool shows_values = MaySeeValues(command, pattern);
+  Builder hidden;
+  for (const std::string& path : pattern.paths()) hidden.Append(path, "###");
   ArrayBuilder common;
   for (const Field& element : Fields(PartOfResult(sums, "common").AsDocument())) {
     const std::string_view group = element.value.AsDocument();
-    common.Add(Object("value", NamedValues(pattern, PartOfResult(group, "_id").AsDocument()))
+    common.Add(Object("value", shows_values ? NamedValues(pattern, PartOfResult(group, "_id").AsDocument()) : hidden)
                    .Append("frequency", PartOfResult(group, "n").AsInt64()));
   }
   const int64_t distinct = PartOfResult(sums, "distinct").AsInt64();

@@ -15,7 +15,10 @@ Builder ValuesOfKey(const document::ShardKeyPattern& pattern);
 // Gives those values the names of their fields.
 Builder NamedValues(const document::ShardKeyPattern& pattern, std::string_view values);
 
-// As ReadEach, with the simple collation.
+// Whether the user may learn those values: by the right to read, or because the bounds of chunks show the same fields.
+bool MaySeeValues(const Command& command, const document::ShardKeyPattern& pattern);
+
+// As ReadEach, with the simple collation. The audit log records it as an access.
 Task ReadKeys(Command& command, const ArrayBuilder& stages, const std::function<bool(std::string_view)>& take);
 
 }  // namespace terrane::mongo

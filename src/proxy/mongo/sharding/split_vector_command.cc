@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "document/key_encoding.h"
+#include "proxy/mongo/admin.h"
 #include "proxy/mongo/catalog/sizes.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/sharding/key_values.h"
@@ -74,6 +75,9 @@ Task SplitVector(Command& command) {
   TERRANE_CO_ASSIGN_OR_RETURN(chooser.range, ReadKeyRange(chooser.pattern, min, max));
   CollectionSizes sizes;
   TERRANE_CO_RETURN_IF_ERROR(co_await MeasureCollection(command, &sizes));
+  if (!MaySeeValues(command, chooser.pattern)) TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  if (!MaySeeValues(command, chooser.pattern))
+    TERRANE_CO_RETURN_IF_ERROR(command.Require(access::Need::On(command.collection, access::action::kFind)));
   const ArrayBuilder stages = StagesOfSortedKeys(chooser.pattern, min);
   const std::function<bool(std::string_view)> take = [&chooser](std::string_view values) {
     return chooser.Take(values);
