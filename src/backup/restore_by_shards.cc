@@ -111,6 +111,7 @@ class ChunkLoader {
     v1::LoadChunksRequest request;
     request.set_until(EndOfMoment(plan_.moment_ms));
     request.set_as_writes(as_writes_);
+    request.set_writer(call_.writer);
     std::set<uint64_t> groups;
     std::set<uint32_t> collections;
     const v1::ShardFile* last = nullptr;

@@ -6,8 +6,8 @@
 
 namespace terrane::tools {
 
-// Fills the collections that have the names of the plan's, as far as they exist. May be repeated. `as_writes`: see
-// LoadChunksRequest.
+// Fills the collections that have the names of the plan's, as far as they exist. May be repeated. `as_writes` and the
+// writer of `call`: see LoadChunksRequest.
 absl::Status LoadByShards(client::Client& client, ShardJobs& jobs, const RestorePlan& plan, bool as_writes,
                           const client::CallOptions& call, const Tell& tell);
 

@@ -106,6 +106,7 @@ absl::Status ChangeByKey(client::Client& client, const std::string& collection, 
              : operation.mutable_remove()->set_filter(filter.Finish());
   }
   client::BulkWriteOptions options{.unordered = true, .cancelled = call.cancelled};
+  options.writer = call.writer;
   if (call.deadline) options.idle_deadline = *call.deadline;
   TERRANE_ASSIGN_OR_RETURN(const client::BulkWriteResult done, client.BulkWrite(collection, operations, options));
   for (const v1::BulkResult& result : done.results) {

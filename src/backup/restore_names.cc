@@ -19,8 +19,11 @@ absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) 
     if (old == existing.end()) continue;
     if (!replace_)
       return FailedPrecondition(collection.name(), " exists. Choose another name with --as, or add --replace");
-    if (old->second->write_gate().closed())
+    // A step that holds its writes ends by itself, and Close waits for that.
+    if (const v1::WriteGate& gate = old->second->write_gate();
+        gate.closed() && (gate.closed_by().empty() || !gate.holds_writes()))
       return FailedPrecondition(collection.name(), " is closed to writes. Open it, or choose another name with --as");
+    replaced_[collection.name()] = old->second->id();
     if (old->second->options().has_view_on()) replaced_views_.insert(collection.name());
   }
   const std::string run = absl::BytesToHexString(NewUniqueBytes().substr(0, 4));
@@ -40,6 +43,10 @@ absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) 
     const std::string temporary = StrCat(prefix, run, "_", collection.id(), "_");
     names_[temporary] = collection.name();
     (*part->add_collections() = collection).set_name(temporary);
+  }
+  for (const auto& [temporary, name] : names_) {
+    if (replaced_.contains(name) && !replaced_views_.contains(name))
+      TERRANE_RETURN_IF_ERROR(Annotate(step_.Close(replaced_.at(name)), name));
   }
   return absl::OkStatus();
 }
@@ -71,7 +78,9 @@ absl::Status RestoreNames::Rename(const std::string& temporary, const std::strin
   v1::RenameCollectionRequest request;
   request.set_name(temporary);
   request.set_to(name);
-  request.set_replace(replace_);
+  // The writes to a collection that was created meanwhile were not held.
+  request.set_replace(replaced_.contains(name) && !replaced_views_.contains(name));
+  request.set_step(step_.id());
   absl::Status renamed = client_.RenameCollection(request, call_).status();
   if (!absl::IsAlreadyExists(renamed)) return renamed;
   return FailedPrecondition("it was created meanwhile. Choose another name with --as, or ",
@@ -79,7 +88,8 @@ absl::Status RestoreNames::Rename(const std::string& temporary, const std::strin
 }
 
 absl::Status RestoreNames::CreateView(const v1::Collection& view) {
-  if (absl::Status dropped = replace_ ? client_.DropCollection(view.name(), call_) : absl::OkStatus();
+  if (absl::Status dropped =
+          replaced_.contains(view.name()) ? client_.DropCollection(view.name(), call_) : absl::OkStatus();
       !absl::IsNotFound(dropped))
     TERRANE_RETURN_IF_ERROR(dropped);
   v1::ConfigureCollectionRequest request;
@@ -91,6 +101,7 @@ absl::Status RestoreNames::CreateView(const v1::Collection& view) {
 }
 
 void RestoreNames::GiveUp() {
+  if (step_.id() != 0) return;
   for (const auto& [temporary, name] : names_) {
     // Also after an interrupt.
     const absl::Status dropped = client_.DropCollection(temporary, {.deadline = std::chrono::seconds(10)});

@@ -1,7 +1,10 @@
 #include "backup/restorer.h"
 
 #include <algorithm>
+#include <functional>
+#include <limits>
 #include <map>
+#include <optional>
 #include <set>
 #include <utility>
 
@@ -11,8 +14,10 @@
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
 #include "backup/restore_names.h"
+#include "backup/restore_step.h"
 #include "client/index_builds.h"
 #include "common/base/plural.h"
+#include "common/base/random.h"
 #include "common/base/units.h"
 #include "common/limits/certificate_setting.h"
 #include "common/limits/compatibility.h"
@@ -47,12 +52,14 @@ absl::Status CheckCanTake(const v1::Catalog& present, uint32_t feature_level) {
 
 class Restorer {
  public:
-  // `present`: the catalog of the cluster, before this restore.
-  Restorer(client::Client* client, const BackupStore* store, ShardJobs* jobs, RestorePlan* plan, v1::Catalog present,
-           const RestoreLayout::TagsOfShards& shards, const RestoreSettings* settings, const Tell* tell)
+  // `present`: the catalog of the cluster, before this restore. The `step` of a part has begun.
+  Restorer(client::Client* client, const BackupStore* store, ShardJobs* jobs, RestoreStep* step, RestorePlan* plan,
+           v1::Catalog present, const RestoreLayout::TagsOfShards& shards, const RestoreSettings* settings,
+           const Tell* tell)
       : client_(*client),
         store_(*store),
         jobs_(*jobs),
+        step_(*step),
         plan_(*plan),
         present_(std::move(present)),
         settings_(*settings),
@@ -66,17 +73,15 @@ class Restorer {
   }
 
   absl::Status Run() {
-    TERRANE_ASSIGN_OR_RETURN(const std::string stage, CheckTarget());
-    if (stage.empty()) {
-      TERRANE_RETURN_IF_ERROR(layout_.status());
-      TERRANE_RETURN_IF_ERROR(Enter(""));
-      for (const v1::Collection& collection : catalog().collections()) {
-        TERRANE_RETURN_IF_ERROR(Annotate(CreateOfItsKind(collection), collection.name()));
-        if (!plan_.IsWrittenByShards())
-          TERRANE_RETURN_IF_ERROR(Annotate(InsertDocuments(collection), collection.name()));
-      }
-      if (plan_.IsWrittenByShards()) TERRANE_RETURN_IF_ERROR(LoadAndProve());
+    TERRANE_RETURN_IF_ERROR(CheckCanTake(present_, catalog().feature_level()));
+    std::optional<v1::CatalogStep> earlier;
+    if (IsWhole()) {
+      TERRANE_ASSIGN_OR_RETURN(earlier, step_.FindEarlier());
     }
+    TERRANE_ASSIGN_OR_RETURN(const std::string stage, CheckTarget(earlier));
+    if (stage.empty()) TERRANE_RETURN_IF_ERROR(layout_.status());
+    if (IsWhole()) TERRANE_RETURN_IF_ERROR(BeginStep());
+    if (stage.empty()) TERRANE_RETURN_IF_ERROR(CreateAndFill());
     if (!plan_.IsWrittenByShards() && plan_.changes > 0 && stage != kAtIndexes) {
       TERRANE_RETURN_IF_ERROR(Enter(kAtChanges));
       TERRANE_RETURN_IF_ERROR(ApplyChanges());
@@ -97,6 +102,44 @@ class Restorer {
  private:
   bool IsWhole() const { return settings_.part.only.empty(); }
 
+  // For the writes of documents.
+  client::CallOptions AsWriter() const {
+    client::CallOptions call = settings_.call;
+    call.writer = step_.writer();
+    return call;
+  }
+
+  absl::Status BeginStep() {
+    TERRANE_RETURN_IF_ERROR(step_.Begin(v1::CatalogStep::RESTORE, "the restore of a backup"));
+    // A restore that an older version has begun has left its collections open.
+    for (const v1::Collection& collection : catalog().collections()) {
+      const auto resumed = existing_.find(collection.name());
+      if (resumed != existing_.end() && resumed->second->write_gate().closed_by().empty())
+        TERRANE_RETURN_IF_ERROR(Annotate(step_.Close(resumed->second->id()), collection.name()));
+    }
+    return absl::OkStatus();
+  }
+
+  // All names are taken first, so that no application creates one of the collections meanwhile.
+  absl::Status CreateAndFill() {
+    TERRANE_RETURN_IF_ERROR(Enter(""));
+    for (const v1::Collection& collection : catalog().collections()) {
+      const absl::Status created = CreateOfItsKind(collection);
+      if (absl::IsAlreadyExists(created)) return IsInTheWay(collection.name());
+      TERRANE_RETURN_IF_ERROR(Annotate(created, collection.name()));
+    }
+    if (plan_.IsWrittenByShards()) return LoadAndProve();
+    for (const v1::Collection& collection : catalog().collections())
+      TERRANE_RETURN_IF_ERROR(Annotate(InsertDocuments(collection), collection.name()));
+    return absl::OkStatus();
+  }
+
+  static absl::Status IsInTheWay(const std::string& name) {
+    return FailedPrecondition("another client has created or opened ", name,
+                              ", and the restore does not overwrite it. ",
+                              "Rename or drop it, and repeat the command with --resume");
+  }
+
   absl::Status KeepLoginsByCertificate() {
     const auto binds = [](const v1::Catalog& cluster) {
       const auto setting = cluster.settings().find(kCertificatesSetting);
@@ -113,6 +156,7 @@ class Restorer {
   }
 
   absl::Status SetSettingsAndUsers() {
+    TERRANE_RETURN_IF_ERROR(step_.CheckOpen());
     // The applications of the backup expect the answers of its cluster, not those of a new one.
     if (present_.settings().contains(kCompatibilitySetting) && !catalog().settings().contains(kCompatibilitySetting))
       TERRANE_RETURN_IF_ERROR(client_.SetSetting(kCompatibilitySetting, "", settings_.call));
@@ -124,6 +168,7 @@ class Restorer {
           !name.starts_with("nodes.") && !name.starts_with("regions."))
         TERRANE_RETURN_IF_ERROR(client_.SetSetting(name, value, settings_.call));
     }
+    TERRANE_RETURN_IF_ERROR(step_.Keep());
     TERRANE_RETURN_IF_ERROR(client_.SetSetting(kRestoreSetting, "", settings_.call));
     if (settings_.without_users || (catalog().users().empty() && catalog().roles().empty())) return absl::OkStatus();
     // This comes last, because this client may have no login afterwards.
@@ -143,20 +188,40 @@ class Restorer {
 
   const v1::Catalog& catalog() const { return plan_.catalog.catalog(); }
   absl::Status Enter(const char* stage) {
-    return IsWhole() ? client_.SetSetting(kRestoreSetting, plan_.Mark() + stage, settings_.call) : absl::OkStatus();
+    if (!IsWhole()) return absl::OkStatus();
+    v1::SetSettingRequest request;
+    v1::SetSettingResponse response;
+    request.set_name(kRestoreSetting);
+    request.set_value(plan_.Mark() + stage);
+    // A command that wakes up late must not set it again after its successor has ended.
+    if (step_.id() != 0) {
+      request.set_expected(std::exchange(mark_, request.value()));
+      request.set_change_id(NewUniqueBytes());
+    }
+    const absl::Status status = client_.Administer(request, &response, settings_.call);
+    return absl::IsAborted(status) ? Annotate(status, "another command has continued or ended this restore") : status;
   }
 
-  // Returns the stage to continue with.
-  absl::StatusOr<std::string> CheckTarget() const {
-    TERRANE_RETURN_IF_ERROR(CheckCanTake(present_, catalog().feature_level()));
+  // Returns the stage to continue with. `earlier` is the step of the interrupted restore.
+  absl::StatusOr<std::string> CheckTarget(const std::optional<v1::CatalogStep>& earlier) const {
     if (existing_.empty()) return "";
     const std::string mark = UnfinishedRestoreOf(present_);
     const bool begun = mark == plan_.Mark() || mark == plan_.Mark() + kAtChanges || mark == plan_.Mark() + kAtIndexes;
     const std::string stage = begun ? mark.substr(plan_.Mark().size()) : "";
     std::map<std::string, const v1::Collection*> wanted;
     for (const v1::Collection& collection : catalog().collections()) wanted[collection.name()] = &collection;
+    std::set<uint32_t> own;
+    if (earlier) {
+      for (const v1::CatalogStep::Part& part : earlier->parts()) own.insert(part.collection_id());
+    }
+    const bool knows_own = begun && earlier;
+    if (knows_own && !settings_.resume)
+      return FailedPrecondition("the cluster is not empty: it has ", existing_.begin()->first,
+                                ". A restore of this backup was interrupted; to continue it, add --resume");
     for (const auto& [name, collection] : existing_) {
       const auto saved = wanted.find(name);
+      if (knows_own && saved == wanted.end()) continue;  // an application has created it since
+      if (knows_own && stage != kAtIndexes && !own.contains(collection->id())) return IsInTheWay(name);
       const bool fits = begun && saved != wanted.end() && saved->second->shard_key() == collection->shard_key() &&
                         saved->second->unsharded() == collection->unsharded();
       if (settings_.resume && fits) continue;
@@ -164,7 +229,8 @@ class Restorer {
                                 fits ? ". A restore of this backup was interrupted; to continue it, add --resume"
                                      : ". Restore into a new cluster, or one collection or database with --only");
     }
-    if (!stage.empty() && wanted.size() != existing_.size())
+    const auto exists = [this](const auto& one) { return existing_.contains(one.first); };
+    if (!stage.empty() && !std::ranges::all_of(wanted, exists))
       return FailedPrecondition("a collection was dropped since the restore began. Restore into a new cluster");
     return stage;
   }
@@ -174,6 +240,7 @@ class Restorer {
     v1::ConfigureCollectionResponse response;
     request.set_name(name);
     request.set_create(create);
+    create ? request.set_step(step_.id()) : request.set_writer(step_.writer());
     *request.mutable_options() = options;
     return client_.Administer(request, &response, settings_.call);
   }
@@ -196,6 +263,7 @@ class Restorer {
     if (collection.unsharded()) {
       v1::CreateUnshardedRequest request;
       request.set_name(collection.name());
+      request.set_step(step_.id());
       return exists ? absl::OkStatus() : client_.CreateUnsharded(request, settings_.call).status();
     }
     v1::RestoreCollectionRequest request;
@@ -203,6 +271,7 @@ class Restorer {
     request.set_name(collection.name());
     request.set_shard_key(collection.shard_key());
     request.set_spread(collection.spread());
+    request.set_step(step_.id());
     // Also if it exists, so that the next collections lie as they would without an interruption.
     for (const v1::Chunk* saved : saved_[collection.id()].chunks) {
       v1::Chunk& chunk = *request.add_chunks() = *saved;
@@ -219,7 +288,7 @@ class Restorer {
 
   absl::Status LoadAndProve() {
     // A cluster that is in use has backups and change streams, which must see the documents.
-    TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, /*as_writes=*/!IsWhole(), settings_.call, tell_));
+    TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, /*as_writes=*/!IsWhole(), AsWriter(), tell_));
     for (const v1::Collection& collection : catalog().collections()) {
       if (collection.options().has_view_on()) continue;
       const auto compare = [&](bool*) { return Compare(collection, plan_.proofs[collection.id()]); };
@@ -238,7 +307,7 @@ class Restorer {
     };
     // A document exists already if a batch was sent twice. The digests show whether it is the right one.
     TERRANE_RETURN_IF_ERROR(
-        InsertSavedDocuments(client_, collection.name(), files(), is_capped, settings_.call, [this](int64_t count) {
+        InsertSavedDocuments(client_, collection.name(), files(), is_capped, AsWriter(), [this](int64_t count) {
           documents_ += count;
           return tell_(StrCat("restoring: ", FormatCount(documents_), " of ", FormatCount(total_), " documents"));
         }));
@@ -267,7 +336,7 @@ class Restorer {
       plan_.is_proven = false;
       return absl::OkStatus();
     }
-    return DataLoss("it", differs, ". An application or a TTL index may have changed it. ",
+    return DataLoss("it", differs, step_.id() == 0 ? ". An application or a TTL index may have changed it. " : ". ",
                     IsWhole() ? "Drop the collection, and repeat the command with --resume" : "Repeat the command");
   }
 
@@ -282,7 +351,7 @@ class Restorer {
     }
     int64_t applied = 0;
     return ReadArchivedChanges(store_, *plan_.base, EndOfMoment(plan_.moment_ms), [&](const v1::ArchivedChanges& file) {
-      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, targets, file, settings_.call));
+      TERRANE_RETURN_IF_ERROR(ApplySavedChanges(client_, targets, file, AsWriter()));
       applied += std::ranges::count_if(file.changes(), [&](const v1::ArchivedChange& change) {
         return IsWhole() || targets.contains(change.collection_id());
       });
@@ -306,6 +375,7 @@ class Restorer {
       if (index.state() == v1::Index::FAILED) continue;
       v1::CreateIndexRequest request;
       request.set_collection(collection.name());
+      request.set_step(step_.id());
       *request.mutable_index() = index;
       request.mutable_index()->set_max_entries_bytes(
           index.max_entries_bytes());  // an older index stays without a limit
@@ -404,11 +474,13 @@ class Restorer {
   client::Client& client_;
   const BackupStore& store_;
   ShardJobs& jobs_;
+  RestoreStep& step_;
   RestorePlan& plan_;
   const v1::Catalog present_;
   const RestoreSettings& settings_;
   const Tell& tell_;
   const int64_t total_ = TotalOf(plan_.copy).count();
+  std::string mark_ = UnfinishedRestoreOf(present_);  // the value of kRestoreSetting
   RestoreLayout layout_;
   std::map<std::string, const v1::Collection*> existing_;  // of present_
   std::map<uint32_t, Saved> saved_;
@@ -435,6 +507,25 @@ void FitZonesToShards(const RestoreLayout::TagsOfShards& shards, RestorePlan* pl
       }
     }
   }
+}
+
+// The steps that had these collections at the moment are not restored, so nothing would remove them.
+void LeaveOutHalfMade(RestorePlan* plan) {
+  v1::Catalog& catalog = *plan->catalog.mutable_catalog();
+  std::set<uint32_t> left_out;
+  for (const v1::Collection& collection : catalog.collections()) {
+    const auto proof = plan->proofs.find(collection.id());
+    const bool is_empty = plan->IsWrittenByShards() && (proof == plan->proofs.end() || proof->second.count() == 0);
+    const bool is_uncommitted = collection.unlisted_until_ms() == std::numeric_limits<int64_t>::max();
+    if (collection.temporary() || (is_uncommitted && is_empty)) left_out.insert(collection.id());
+  }
+  const auto erase = [&left_out](auto* list, auto id_of) {
+    const auto is_left_out = [&](const auto& one) { return left_out.contains(std::invoke(id_of, one)); };
+    list->erase(std::remove_if(list->begin(), list->end(), is_left_out), list->end());
+  };
+  erase(catalog.mutable_collections(), &v1::Collection::id);
+  erase(catalog.mutable_chunks(), &v1::Chunk::collection_id);
+  for (const uint32_t id : left_out) plan->proofs.erase(id);
 }
 
 void WarnOfExpiry(RestorePlan* plan) {
@@ -466,12 +557,15 @@ absl::Status RestorePart(client::Client& client, const BackupStore& store, Shard
   FitZonesToShards(shards, plan);
   if (!settings.hold_expiry) WarnOfExpiry(plan);
   WarnOfNeighbours(settings.part, present, plan->catalog.catalog(), &plan->warnings);
-  RestoreNames names(&client, settings.replace, settings.call);
+  RestoreStep step(&client, present, settings.call);
+  TERRANE_RETURN_IF_ERROR(
+      step.Begin(v1::CatalogStep::REPLACEMENT, StrCat("the restore of ", settings.part.NewNameOf(settings.part.only))));
+  RestoreNames names(&client, &step, settings.replace, settings.call);
   TERRANE_RETURN_IF_ERROR(names.Begin(present, plan->catalog.mutable_catalog()));
   present.clear_collections();
   const Tell tell_names = [&](const std::string& line) { return tell(names.InText(line)); };
   absl::Status status =
-      Restorer(&client, &store, &jobs, plan, std::move(present), shards, &settings, &tell_names).Run();
+      Restorer(&client, &store, &jobs, &step, plan, std::move(present), shards, &settings, &tell_names).Run();
   if (status.ok()) status = names.Finish(plan->catalog.mutable_catalog());
   if (!status.ok()) names.GiveUp();
   for (std::string& warning : plan->warnings) warning = names.InText(warning);
@@ -499,6 +593,7 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
   if (settings.jobs.bytes_per_second > 0 && !plan.IsWrittenByShards())
     return InvalidArgument(
         "--max-rate: an older version has made this backup, and the command inserts its documents itself");
+  LeaveOutHalfMade(&plan);
   for (v1::Collection& collection : *plan.catalog.mutable_catalog()->mutable_collections())
     collection.set_name(part.NewNameOf(collection.name()));
   if (settings.hold_expiry) HoldExpiry(plan.catalog.mutable_catalog(), &plan.warnings);
@@ -511,9 +606,13 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
     if (list.take_chunks().empty() || std::ranges::count(list.take_chunks(), shard.name()) > 0)
       shards[shard.name()].insert(shard.tags().begin(), shard.tags().end());
   }
-  TERRANE_RETURN_IF_ERROR(
-      part.only.empty() ? Restorer(&client, &store, &jobs, &plan, std::move(present), shards, &settings, &tell).Run()
-                        : RestorePart(client, store, jobs, std::move(present), shards, settings, tell, &plan));
+  if (part.only.empty()) {
+    RestoreStep step(&client, present, settings.call);
+    TERRANE_RETURN_IF_ERROR(
+        Restorer(&client, &store, &jobs, &step, &plan, std::move(present), shards, &settings, &tell).Run());
+  } else {
+    TERRANE_RETURN_IF_ERROR(RestorePart(client, store, jobs, std::move(present), shards, settings, tell, &plan));
+  }
   for (std::string& warning : jobs.TakeWarnings()) plan.warnings.push_back(std::move(warning));
   plan.relayed_bytes = jobs.relayed_bytes();
   return plan;

@@ -23,6 +23,7 @@ class DocumentHandlers {
  public:
   // `environment` must outlive this object.
   explicit DocumentHandlers(const StatementEnvironment* environment) : environment_(environment) {}
+  const StatementEnvironment& environment() const { return *environment_; }
 
   // The request must live until the stream is finished.
   void Find(const v1::FindRequest* request, std::shared_ptr<FindStream> stream) const;

@@ -59,7 +59,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "BackupJobs/GetHistory BackupJobs/SaveChunks BackupJobs/SaveChanges BackupJobs/CheckFiles BackupJobs/LoadChunks "
                "BackupJobs/SupplyFile Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers "
-               "Recovery/Inspect Recovery/Recover", {})],
+               "Collections/Step Collections/RenewStep Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop, unless they are only for admin.
 MONGO: dict[str, list[tuple[str, Any]]] = {

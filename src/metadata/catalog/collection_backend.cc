@@ -33,8 +33,9 @@ struct Told {
   migration::StepRequest step;
 };
 
-migration::StepRequest DropStep(const v1::Chunk& chunk) {
+migration::StepRequest DropStep(const State& state, const v1::Chunk& chunk) {
   v1::DropCopyStep step;
+  step.mutable_entry()->set_retries_until_ms(state.former_collections().RetriesNeededUntil(chunk.collection_id()));
   step.mutable_entry()->set_collection_id(chunk.collection_id());
   step.mutable_entry()->set_copy_id(chunk.copy_id());
   *step.mutable_entry()->mutable_range() = chunk.range();
@@ -181,8 +182,8 @@ class CollectionBackend::Loop : public std::enable_shared_from_this<CollectionBa
       const auto* entry = state.FindCollection(CollectionId(record.id()));
       if (entry == nullptr) return;
       for (const auto& [min, chunk] : entry->chunks) {
-        task->waiting.push_back(
-            {chunk.shard(), record.state() == v1::Collection::CREATING ? CreateStep(record, chunk) : DropStep(chunk)});
+        task->waiting.push_back({chunk.shard(), record.state() == v1::Collection::CREATING ? CreateStep(record, chunk)
+                                                                                           : DropStep(state, chunk)});
       }
     });
   }

@@ -191,6 +191,8 @@ absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   command.mutable_create_index()->set_collection(request.collection());
+  command.mutable_create_index()->set_step(request.step());
+  index.clear_uncommitted();
   *command.mutable_create_index()->mutable_index() = index;
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   v1::CreateIndexResponse response;
@@ -207,10 +209,19 @@ absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIn
   command.mutable_drop_index()->set_collection(request.collection());
   command.mutable_drop_index()->set_name(request.name());
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
-  // A unique index refuses writes until its shard has dropped it. A shard that is away does that later.
-  backend.AwaitShards(CollectionId(result.collection().id()), result.collection().schema_revision(),
-                      std::min<MonotonicTime>(deadline, node.clock()->Now() + kDropPatience));
-  return absl::OkStatus();
+  const auto await_shards = [&backend, &collection = result.collection()](MonotonicTime until) {
+    return backend.AwaitShards(CollectionId(collection.id()), collection.schema_revision(), until);
+  };
+  // Until a shard has dropped such an index, it refuses writes or deletes documents. Others it may drop when it is back.
+  const v1::Index& dropped = result.index();
+  if (dropped.state() == v1::Index::FAILED ||
+      (!dropped.unique() && !dropped.prepare_unique() && !dropped.has_expire_after_seconds())) {
+    await_shards(std::min<MonotonicTime>(deadline, node.clock()->Now() + kDropPatience));
+    return absl::OkStatus();
+  }
+  if (AwaitShardsFor(node, request.request_id(), deadline, await_shards)) return absl::OkStatus();
+  return Unavailable("not all shards know yet that index ", request.name(),
+                     " is dropped. The drop is complete when they ", "answer again (terrane status names the shard)");
 }
 
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,
@@ -230,6 +241,8 @@ absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBacke
     if (IsVariant(index)) continue;
     v1::IndexInfo* info = response.add_indexes();
     *info->mutable_index() = index;
+    info->mutable_index()->set_uncommitted(
+        node.Read([&](const State& state) { return state.steps().IsUncommitted(collection->id(), index.id()); }));
     if ((index.state() != v1::Index::BUILDING && !LacksEntries(index)) || !progress) continue;
     info->set_documents(progress->documents);
     info->set_documents_added(progress->added);

@@ -21,7 +21,8 @@ absl::Status CheckIndexesAllowKey(Node& node, const std::string& name, const std
 // Returns when the index is registered. kInvalidArgument: the definition is wrong. kAlreadyExists with INDEX_CONFLICT.
 absl::StatusOr<v1::CreateIndexResponse> CreateIndex(Node& node, rpc::ChannelPool* pool,
                                                     const v1::CreateIndexRequest& request, MonotonicTime deadline);
-// Returns when the shards have dropped it too, or after 3 s. kNotFound with NO_SUCH_INDEX.
+// Returns when the shards have dropped it too. From feature level 21 on, kUnavailable if one is away and the index is
+// unique or lets documents expire; otherwise OK after 3 s. kNotFound with NO_SUCH_INDEX.
 absl::Status DropIndex(Node& node, const IndexBackend& backend, const v1::DropIndexRequest& request,
                        MonotonicTime deadline);
 absl::StatusOr<v1::ListIndexesResponse> ListIndexes(Node& node, const IndexBackend& backend,

@@ -28,6 +28,7 @@ absl::StatusOr<v1::SetWriteGateResponse> SetWriteGate(Node& node, const IndexBac
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   command.mutable_set_write_gate()->set_collection(request.name());
   *command.mutable_set_write_gate()->mutable_gate() = request.gate();
+  command.mutable_set_write_gate()->mutable_gate()->clear_closed_by();  // no step would open it
   const absl::StatusOr<v1::CommandResult> result = node.Commit(std::move(command), deadline);
   if (absl::IsNotFound(result.status())) return NoSuchCollection(node, request.name());
   TERRANE_RETURN_IF_ERROR(result.status());
@@ -50,8 +51,10 @@ absl::Status CheckGateNumber(uint64_t number, std::string_view field) {
 absl::Status CheckNotClosed(const Node& node, const std::string& name, uint64_t writer, const std::string& request_id) {
   const bool closed = node.Read([&](const State& state) {
     const State::CollectionEntry* const entry = state.FindCollection(name);
-    return entry != nullptr && entry->record.write_gate().closed() && entry->record.write_gate().number() != writer &&
-           !state.ResultOf(request_id);
+    if (entry == nullptr) return false;
+    const v1::WriteGate& gate = entry->record.write_gate();
+    // The state itself knows what a step allows.
+    return gate.closed() && gate.closed_by().empty() && gate.number() != writer && !state.ResultOf(request_id);
   });
   if (!closed) return absl::OkStatus();
   return rpc::WithReason(FailedPrecondition(name, " is closed to writes, by a cutover or by hand. To drop, rename or ",

@@ -4,6 +4,7 @@
 #include "common/base/status.h"
 #include "common/base/units.h"
 #include "common/limits/request_settings.h"
+#include "metadata/catalog/step_keeper.h"
 #include "metadata/health/group_problems.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/health/node_problems.h"
@@ -91,11 +92,7 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
     response.set_feature_level(state.feature_level());
     response.set_copies(WantedCopies(state));
     if (!state.Setting(kWriteLocksSetting).empty()) response.add_warnings(kWritesAreLocked);
-    if (!state.Setting(kRestoreSetting).empty()) {
-      response.add_warnings(
-          "a restore has not finished, so documents or indexes are missing. If its command has ended, repeat it with "
-          "--resume");
-    }
+    WarnOfSteps(state, &response);
     for (std::string& warning : WarningsAboutCopies(state)) response.add_warnings(std::move(warning));
     for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
     for (const auto& [id, record] : state.migrations()) {

@@ -50,6 +50,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, Collec
   if (request.spread() && pattern.spec() != UnshardedKey())
     return InvalidArgument("spread: the shard key must be {_id: 1}");
   create.set_spread(request.spread());
+  create.set_step(request.step());
   for (const v1::Chunk& chunk : request.chunks()) {
     if (!create.shards().empty()) create.add_split_points(chunk.range().min());
     create.add_shards(chunk.shard());

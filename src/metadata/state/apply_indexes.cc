@@ -141,6 +141,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
   const uint64_t revision = Change();
   if (index->state() == v1::Index::READY) NoteSchemaChange(record, v1::SchemaChange::DROP_INDEX, ChangeOfIndex(*index));
+  if (state_.feature_level() >= kVersion03Level) *out_.result.mutable_index() = *index;
   EraseIndexes(&record, [&command](const v1::Index& one) { return one.name() == command.name(); });
   record.set_schema_revision(revision);
   out_.collections.push_back(record.id());

@@ -70,7 +70,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetWriteGate& command)
     }
   }
   if (gate.number() != present.number() || gate.closed() != present.closed() ||
-      gate.covers_database() != present.covers_database() || gate.holds_writes() != present.holds_writes()) {
+      gate.covers_database() != present.covers_database() || gate.holds_writes() != present.holds_writes() ||
+      !present.closed_by().empty()) {
     record.set_schema_revision(Change());
     *record.mutable_write_gate() = gate;
     out_.collections.push_back(record.id());

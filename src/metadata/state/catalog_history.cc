@@ -17,7 +17,7 @@ bool CatalogHistory::Concerns(const v1::MetadataCommand& command) {
   return command.has_collection_ready() || command.has_drop_collection() || command.has_rename_collection() ||
          command.has_shard_collection() || command.has_create_index() || command.has_drop_index() ||
          command.has_end_index_build() || command.has_configure_collection() || command.has_set_zone() ||
-         command.has_configure_balancing() || command.has_switch_libraries();
+         command.has_configure_balancing() || command.has_switch_libraries() || command.has_change_step();
 }
 
 void CatalogHistory::Note(const v1::Collection& collection, uint64_t time) {

@@ -41,9 +41,21 @@ inline bool HasUserOfVersion02(const v1::MetadataCommand& command) {
          command.drop_user().needs_no_admin() || !command.change_role().restrictions().empty();
 }
 
+// Whether the command has a part that keeps two callers from overwriting each other's changes.
+inline bool HasConditionOfVersion03(const v1::MetadataCommand& command) {
+  return command.set_zone().has_expected_zones() || command.configure_balancing().has_expected_zones() ||
+         command.shard_collection().has_expected_zones() || command.start_resharding().has_expected_zones() ||
+         command.set_zone().needs_shard() || command.tag_shard().needs_shard() ||
+         !command.set_setting().others().empty() || command.update_user().may_lack_roles();
+}
+
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
+  if (HasConditionOfVersion03(command)) return kVersion03Level;
+  if (command.create_collection().step() != 0 || command.create_unsharded().step() != 0 ||
+      command.rename_collection().step() != 0 || command.create_index().step() != 0)
+    return kVersion03Level;
   if (command.set_setting().has_expected() || !command.announce_node().node().region().empty()) return kVersion02Level;
   if (HasUserOfVersion02(command)) return kVersion02Level;
   // Older programs cannot read a shard key with a field of a reference, such as {"src.$id": 1}, or a later hashed one.
@@ -139,6 +151,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kChangeVariants:
     case Command::kSwitchLibraries:
       return kVersion02Level;
+    case Command::kChangeStep:
+      return kVersion03Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;
     case Command::kAnnounceNode:

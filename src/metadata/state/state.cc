@@ -26,7 +26,7 @@ Applied State::Apply(const v1::MetadataCommand& command) {
     }
   }
   Transition transition(this, command.now_ms(), command.request_id(), &out);
-  absl::Status status = transition.Run(command);
+  absl::Status status = transition.RunAmongSteps(command);
   transition.FitIndexes();
   for (const uint32_t id : out.collections) SortOut(id);
   if (transition.changed() && feature_level() >= kVersion02Level && CatalogHistory::Concerns(command)) {
@@ -166,6 +166,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.configure_collection());
     case v1::MetadataCommand::kSetWriteGate:
       return Apply(command.set_write_gate());
+    case v1::MetadataCommand::kChangeStep:
+      return Apply(command.change_step());
     case v1::MetadataCommand::kAnnounceNode:
       return Apply(command.announce_node());
     case v1::MetadataCommand::kChangeNodes:
@@ -356,6 +358,7 @@ v1::WatchEvent State::Routes() const {
   for (const auto& [name, shard] : shards_) *event.add_shards() = shard;
   if (!users_.empty() || !roles_.empty() || settings_.contains(access::kSha1Setting)) WriteUsers(event.mutable_users());
   if (!query_blocks_.empty()) WriteQueryBlocks(event.mutable_query_blocks());
+  former_collections_.Save(&event);
   return event;
 }
 
@@ -423,6 +426,8 @@ v1::MetadataState State::ToProto() const {
   proto.set_schemas_known_after(schemas_known_after_);
   proto.set_names_known_after(names_known_after_);
   catalog_history_.Save(&proto);
+  former_collections_.Save(&proto);
+  steps_.Save(&proto);
   if (libraries_.icu() != 0) *proto.mutable_libraries() = libraries_;
   proto.set_libraries_since_ms(libraries_since_ms_);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
@@ -473,6 +478,8 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   state.schemas_known_after_ = proto.schemas_known_after();
   state.names_known_after_ = proto.names_known_after();
   state.catalog_history_.Load(proto);
+  state.former_collections_.Load(proto);
+  state.steps_.Load(proto);
   state.libraries_ = proto.libraries();
   state.libraries_since_ms_ = proto.libraries_since_ms();
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;

@@ -35,6 +35,8 @@
 #include "common/limits/feature_level.h"
 #include "metadata/state/catalog_history.h"
 #include "metadata/state/chunk_table.h"
+#include "metadata/state/former_collections.h"
+#include "metadata/state/step_table.h"
 #include "terrane/v1/metadata.pb.h"
 #include "terrane/v1/metadata_state.pb.h"
 
@@ -125,6 +127,8 @@ class State {
   uint64_t schemas_known_after() const { return schemas_known_after_; }
   uint64_t names_known_after() const { return names_known_after_; }
   const CatalogHistory& catalog_history() const { return catalog_history_; }
+  const FormerCollections& former_collections() const { return former_collections_; }
+  const StepTable& steps() const { return steps_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   // Whether the move waits for its turn among those of a fold.
   bool WaitsInFold(const v1::Migration& record) const;
@@ -185,7 +189,9 @@ class State {
   std::deque<v1::SchemaChange> schema_changes_;
   uint64_t schemas_known_after_ = 0;
   uint64_t names_known_after_ = 0;
-  CatalogHistory catalog_history_;  // from feature level 20 on
+  CatalogHistory catalog_history_;        // from feature level 20 on
+  StepTable steps_;                       // from feature level 21 on
+  FormerCollections former_collections_;  // from feature level 21 on
   v1::LibraryVersions libraries_;
   int64_t libraries_since_ms_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;

@@ -19,12 +19,17 @@ class Transition {
       : state_(*state), now_ms_(now_ms), request_id_(std::move(request_id)), out_(*out) {}
 
   // Returns OK if the command is done. If there was nothing to do, `changed` stays false.
-  absl::Status Run(const v1::MetadataCommand& command);
-  // After Run: calls FitGlobalIndexes for the collections that it has changed.
+  absl::Status RunAmongSteps(const v1::MetadataCommand& command);
+  // Afterwards: calls FitGlobalIndexes for the collections that it has changed.
   void FitIndexes();
   bool changed() const { return changed_; }
 
  private:
+  // RunAmongSteps, without regard to the steps that own the command's collections.
+  absl::Status Run(const v1::MetadataCommand& command);
+  // apply_steps.cc
+  class Steps;
+  absl::Status Apply(const v1::StepChange& change);
   // apply_cluster.cc
   absl::Status Apply(const v1::MetadataCommand::InitializeCluster& command);
   absl::Status Apply(const v1::MetadataCommand::RegisterShard& command);

@@ -24,7 +24,10 @@ class MergeWriter final : public PipelineWriter {
       : PipelineWriter(context, output), output_(output), evaluation_(now_ms, static_cast<uint64_t>(now_ms)) {}
 
   void Open(const frames::Done& done) override {
-    Find(target_, [this, done](const absl::Status& found) { found.ok() ? ChoosePaths(done) : done(found); });
+    MakeWay(target_, [this, done](const absl::Status& status) {
+      if (!status.ok()) return done(status);
+      Find(target_, [this, done](const absl::Status& found) { found.ok() ? ChoosePaths(done) : done(found); });
+    });
   }
 
   void Write(std::vector<std::string> results, const frames::Done& done) override {

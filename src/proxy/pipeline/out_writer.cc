@@ -1,5 +1,6 @@
 // $out: fills a temporary collection, builds the indexes of the target on it, and then gives it the target's name. So
-// readers see the old documents or the new ones, and after an error the target is as it was.
+// readers see the old documents or the new ones, and after an error the target is as it was. If this proxy dies, the
+// metadata service drops the temporary collection, which belongs to a step.
 #include <algorithm>
 #include <memory>
 #include <set>
@@ -14,6 +15,7 @@
 #include "document/measurement.h"
 #include "net/rpc/part_status.h"
 #include "proxy/pipeline/pipeline_writer.h"
+#include "proxy/transaction/step_owner.h"
 #include "proxy/write/failed_index.h"
 #include "terrane/v1/cluster.pb.h"
 
@@ -25,24 +27,15 @@ class OutWriter final : public PipelineWriter {
   OutWriter(const PipelineContext* context, const query::Output& output)
       : PipelineWriter(context, output),
         temporary_(StrCat(access::DatabaseIn(target_), ".tmp.agg_out.", NewUniqueId().substr(0, 16))),
-        time_series_(output.target.time_series) {}
+        time_series_(output.target.time_series),
+        step_(StepOwner::New(context->statement.environment)) {}
 
   void Open(const frames::Done& done) override {
-    CheckTarget([this, done](const absl::Status& checked) {
-      if (!checked.ok()) return done(checked);
-      ListIndexesOfTarget([this, done](const absl::Status& listed) {
-        if (!listed.ok()) return done(listed);
-        copied_ = indexes_;
-        may_exist_ = true;
-        if (options_ == nullptr) return Create(temporary_, done);
-        v1::ConfigureCollectionRequest request;
-        request.set_name(temporary_);
-        request.set_create(true);
-        *request.mutable_options() = *options_;
-        request.set_meta_index(is_new_series_);
-        Administer<v1::ConfigureCollectionResponse>(request, [this, done](const absl::Status& status, const auto&) {
-          status.ok() ? Create(temporary_, done) : done(status);
-        });
+    MakeWay(target_, [this, done](const absl::Status& status) {
+      if (!status.ok()) return done(status);
+      CheckTarget([this, done](const absl::Status& checked) {
+        if (!checked.ok()) return done(checked);
+        ListIndexesOfTarget([this, done](const absl::Status& listed) { listed.ok() ? Begin(done) : done(listed); });
       });
     });
   }
@@ -67,6 +60,31 @@ class OutWriter final : public PipelineWriter {
   }
 
  private:
+  uint64_t StepId() const { return step_ == nullptr ? 0 : step_->id(); }
+
+  void Begin(const frames::Done& done) {
+    copied_ = indexes_;
+    may_exist_ = true;
+    if (step_ == nullptr) return CreateTemporary(done);
+    v1::CatalogStep step;
+    step.set_what(StrCat("$out to ", target_));
+    const auto begun = [this, done](const absl::Status& status) { status.ok() ? CreateTemporary(done) : done(status); };
+    step_->Begin(std::move(step), context_.strand->Await(begun));
+  }
+
+  void CreateTemporary(const frames::Done& done) {
+    if (options_ == nullptr) return Create(temporary_, done, StepId());
+    v1::ConfigureCollectionRequest request;
+    request.set_name(temporary_);
+    request.set_create(true);
+    request.set_step(StepId());
+    *request.mutable_options() = *options_;
+    request.set_meta_index(is_new_series_);
+    Administer<v1::ConfigureCollectionResponse>(request, [this, done](const absl::Status& status, const auto&) {
+      status.ok() ? Create(temporary_, done, StepId()) : done(status);
+    });
+  }
+
   void Replace(const frames::Done& done) {
     CheckTarget([this, done](const absl::Status& checked) {
       if (!checked.ok()) return CleanUp(checked, done);
@@ -83,6 +101,7 @@ class OutWriter final : public PipelineWriter {
     request.set_name(temporary_);
     request.set_to(target_);
     request.set_replace(true);
+    request.set_step(StepId());
     Administer<v1::RenameCollectionResponse>(request, [this, done](const absl::Status& renamed, const auto&) {
       renamed.ok() ? RefreshRoutes(renamed, done) : CleanUp(renamed, done);
     });
@@ -91,7 +110,8 @@ class OutWriter final : public PipelineWriter {
   // Sets indexes_. A missing target has none.
   void ListIndexesOfTarget(const frames::Done& done) {
     ListIndexes(target_, [this, done](const absl::Status& listed) {
-      std::erase_if(indexes_, [](const v1::Index& index) { return index.state() == v1::Index::FAILED; });
+      std::erase_if(indexes_,
+                    [](const v1::Index& index) { return index.state() == v1::Index::FAILED || index.uncommitted(); });
       done(IsNoSuchCollection(listed) ? absl::OkStatus() : listed);
     });
   }
@@ -196,6 +216,9 @@ class OutWriter final : public PipelineWriter {
 
   void CleanUp(const absl::Status& error, const frames::Done& done) {
     if (!may_exist_) return done(error);
+    if (step_ != nullptr)
+      return step_->Undo(
+          context_.strand->Await([this, error, done](const absl::Status&) { RefreshRoutes(error, done); }));
     v1::DropCollectionRequest request;
     request.set_name(temporary_);
     Administer<v1::DropCollectionResponse>(request, [this, error, done](const absl::Status& dropped, const auto&) {
@@ -211,7 +234,8 @@ class OutWriter final : public PipelineWriter {
   }
 
   const std::string temporary_;
-  const std::string time_series_;  // as in PipelineTarget
+  const std::string time_series_;          // as in PipelineTarget
+  const std::shared_ptr<StepOwner> step_;  // null below feature level 21
   bool is_new_series_ = false;
   bool may_exist_ = false;                                // the temporary collection
   std::shared_ptr<const v1::CollectionOptions> options_;  // of the target at the beginning; null: none

@@ -1,6 +1,7 @@
 #include "proxy/pipeline/pipeline_writer.h"
 
 #include "proxy/adapters/api_writes.h"
+#include "proxy/transaction/step_owner.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::proxy {
@@ -21,8 +22,20 @@ void PipelineWriter::Find(const std::string& name, const frames::Done& done) {
   context_.statement.environment->catalog->Open(name, context_.deadline(), context_.strand->Await(opened));
 }
 
-void PipelineWriter::Create(const std::string& name, const frames::Done& done) {
+void PipelineWriter::MakeWay(const std::string& name, const frames::Done& done) {
+  const StatementEnvironment& environment = *context_.statement.environment;
+  const auto map = environment.calls->table->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(name);
+  if (!IsOfOpenTransaction(routes)) return done(absl::OkStatus());
+  v1::CatalogStepRequest::Contest contest;
+  contest.set_collection_id(routes->id.value());
+  contest.set_wish(v1::CatalogStepRequest::Contest::USE);
+  Contest(environment, contest, context_.deadline(), context_.strand->Await(done));
+}
+
+void PipelineWriter::Create(const std::string& name, const frames::Done& done, uint64_t step) {
   v1::CreateUnshardedRequest request;
+  request.set_step(step);
   request.set_name(name);
   Administer<v1::CreateCollectionResponse>(request, [this, name, done](const absl::Status& created, const auto&) {
     if (!created.ok() && !absl::IsAlreadyExists(created)) return done(created);

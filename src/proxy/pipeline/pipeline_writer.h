@@ -38,10 +38,12 @@ class PipelineWriter {
   PipelineWriter(const PipelineContext* context, const query::Output& output)
       : context_(*context), target_(output.target.FullName(context->collection)) {}
 
+  // Takes the name from an open transaction that has created a collection with it.
+  void MakeWay(const std::string& name, const frames::Done& done);
   // Sets collection_; null if there is none with this name.
   void Find(const std::string& name, const frames::Done& done);
-  // Creates an unsharded collection unless it exists, and sets collection_.
-  void Create(const std::string& name, const frames::Done& done);
+  // Creates an unsharded collection unless it exists, and sets collection_. `step`: as in the request.
+  void Create(const std::string& name, const frames::Done& done, uint64_t step = 0);
 
   // Calls then(status, response) with the answer of the metadata service.
   template <typename Response, typename Request, typename Then>

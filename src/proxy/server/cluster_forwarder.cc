@@ -48,6 +48,12 @@ class CollectionsForwarder final : public Forwarder<v1::Collections> {
   Reactor* SetWriteGate(Context* context, const v1::SetWriteGateRequest* in, v1::SetWriteGateResponse* out) override {
     return Pass(&Base::SetWriteGate, context, in, out);
   }
+  Reactor* Step(Context* context, const v1::CatalogStepRequest* in, v1::CatalogStepResponse* out) override {
+    return Pass(&Base::Step, context, in, out);
+  }
+  Reactor* RenewStep(Context* context, const v1::RenewStepRequest* in, v1::RenewStepResponse* out) override {
+    return Pass(&Base::RenewStep, context, in, out);
+  }
   Reactor* ShowResharding(Context* context, const v1::ShowReshardingRequest* in, v1::ReshardingStatus* out) override {
     return Pass(&Base::ShowResharding, context, in, out);
   }
@@ -132,19 +138,22 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
 
   grpc::ServerWriteReactor<v1::CheckEvent>* Check(Context* context, const v1::CheckRequest* request) override {
     if (Base* const local = LocalFor(*context)) return local->Check(context, request);
-    return PassEvents(context, [request](auto& stub, auto* client) { return stub.Check(client, *request); });
+    return PassEvents(context, request->collection(),
+                      [request](auto& stub, auto* client) { return stub.Check(client, *request); });
   }
   grpc::ServerWriteReactor<v1::CheckEvent>* Verify(Context* context,
                                                    const v1::VerifyCollectionRequest* request) override {
     if (Base* const local = LocalFor(*context)) return local->Verify(context, request);
-    return PassEvents(context, [request](auto& stub, auto* client) { return stub.Verify(client, *request); });
+    return PassEvents(context, request->collection(),
+                      [request](auto& stub, auto* client) { return stub.Verify(client, *request); });
   }
 
  private:
   using BeginEvents =
       std::function<std::unique_ptr<grpc::ClientReader<v1::CheckEvent>>(v1::Cluster::Stub&, grpc::ClientContext*)>;
-  grpc::ServerWriteReactor<v1::CheckEvent>* PassEvents(Context* context, const BeginEvents& begin) {
-    return rpc::RunStream<v1::CheckEvent>(context, forwarding().slow, [this, begin](auto stream) {
+  grpc::ServerWriteReactor<v1::CheckEvent>* PassEvents(Context* context, const std::string& collection,
+                                                       const BeginEvents& begin) {
+    return rpc::RunStream<v1::CheckEvent>(context, forwarding().slow, [this, collection, begin](auto stream) {
       bool told = false;  // whether the client has got events, so the check must not start again
       const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* client) {
         client->AddMetadata(rpc::kPassedOnKey, "1");
@@ -152,6 +161,7 @@ class ClusterForwarder final : public Forwarder<v1::Cluster> {
         v1::CheckEvent event;
         while (reader->Read(&event)) {
           told = true;
+          AdminCalls::HideInFinding(stream->call(), collection, &event);
           if (!stream->Write(std::move(event))) client->TryCancel();
         }
         grpc::Status status = reader->Finish();

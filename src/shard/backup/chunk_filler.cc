@@ -6,6 +6,8 @@
 #include "common/base/status.h"
 #include "migration/ownership/convert.h"
 #include "migration/transfer/segment_files.h"
+#include "shard/request_gate.h"
+#include "shard/state/write_gate.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -18,7 +20,8 @@ constexpr std::chrono::milliseconds kBetweenLooksAtAnEntry(100);
 
 }  // namespace
 
-absl::Status ChunkFiller::Begin(bool as_writes) {
+absl::Status ChunkFiller::Begin(bool as_writes, uint64_t writer) {
+  writer_ = writer;
   TERRANE_ASSIGN_OR_RETURN(term_, core_.proposer->ServingTerm());
   const absl::StatusOr<std::shared_ptr<const storage::ReadView>> view = core_.store->View(copy_);
   if (!view.ok()) return Aborted("a chunk has just moved: ", MessageOf(view.status()));
@@ -30,7 +33,12 @@ absl::Status ChunkFiller::Begin(bool as_writes) {
   is_capped_ = schema != nullptr && schema->options.has_capped_bytes();
   may_use_segments_ = !as_writes && owned != nullptr && owned->state == ChunkState::kOwned &&
                       owned->move.id.value() == 0 && !owned->side && (schema == nullptr || schema->indexes.empty());
-  return absl::OkStatus();
+  return CheckGate();
+}
+
+// Replicas check the gate for writes, but not for segments. These overwrite nothing, since they name the chunk's digest.
+absl::Status ChunkFiller::CheckGate() const {
+  return CheckWriteGate(core_.applier->IndexesOf(copy_).get(), writer_);
 }
 
 absl::StatusOr<bool> ChunkFiller::Exists(const PackedRecord& document) {
@@ -78,6 +86,7 @@ absl::Status ChunkFiller::BeginSegment() {
 }
 
 absl::Status ChunkFiller::ProposeSegment() {
+  TERRANE_RETURN_IF_ERROR(CheckGate());
   TERRANE_ASSIGN_OR_RETURN(const storage::BuiltSegment built, std::exchange(segment_, nullptr)->Finish());
   absl::Status held = hold_(copy_, built.files, [this] { return !files_.CheckWanted().ok(); });
   if (!held.ok()) {
@@ -107,6 +116,8 @@ absl::Status ChunkFiller::ProposeWrites() {
   write.set_collection_id(chunk_.collection_id());
   write.set_copy_id(chunk_.copy_id());
   write.set_token(chunk_.token());
+  write.set_writer(writer_);
+  write.set_name_revision(PresentNameRevision(core_, copy_));
   return Propose(std::move(entry));
 }
 

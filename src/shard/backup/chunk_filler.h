@@ -25,7 +25,8 @@ class ChunkFiller {
   ChunkFiller(const Core* core, const HoldRestoredFiles* hold, const JobFiles* files, const terrane::v1::Chunk* chunk)
       : core_(*core), hold_(*hold), files_(*files), chunk_(*chunk), copy_(chunk->copy_id()) {}
 
-  absl::Status Begin(bool as_writes);
+  // Both as in v1::LoadChunksRequest.
+  absl::Status Begin(bool as_writes, uint64_t writer);
   // In the order of shard key and id.
   absl::Status Add(const PackedRecord& document);
   absl::Status Finish();
@@ -33,6 +34,7 @@ class ChunkFiller {
  private:
   // Whether the chunk has had it before. Counts the documents that it passes.
   absl::StatusOr<bool> Exists(const PackedRecord& document);
+  absl::Status CheckGate() const;
   absl::Status BeginSegment();
   absl::Status ProposeSegment();
   absl::Status ProposeWrites();
@@ -44,6 +46,7 @@ class ChunkFiller {
   const terrane::v1::Chunk& chunk_;
   const CopyId copy_;
   Term term_;
+  uint64_t writer_ = 0;
   bool may_use_segments_ = false;
   bool is_capped_ = false;
   std::unique_ptr<storage::DocumentCursor> existing_;

@@ -189,7 +189,7 @@ class LoadJob {
     const LoadTarget& target = request_.targets(number);
     const KeyRange range = FromProto(target.chunk().range());
     ChunkFiller filler(&core_, &hold_, &files_, &target.chunk());
-    TERRANE_RETURN_IF_ERROR(filler.Begin(request_.as_writes()));
+    TERRANE_RETURN_IF_ERROR(filler.Begin(request_.as_writes(), request_.writer()));
     LastChanges changes(changes_.get(), target.saved_collection_id(), range);
     const auto take_change = [&] {
       absl::Status added = changes.current()->value.empty() ? absl::OkStatus() : filler.Add(*changes.current());

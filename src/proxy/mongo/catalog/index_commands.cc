@@ -101,8 +101,14 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
     if (index.prepare_unique()) TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, "prepareUnique"));
     if (index.collation() == usual) request.mutable_index()->clear_collation();
     // Drivers differ in the types of numbers in a filter.
-    if (namesake != nullptr && SameKey(SpecOf(*namesake), SpecOf(index))) continue;
-    if (namesake != nullptr) {
+    const bool exists = namesake != nullptr && SameKey(SpecOf(*namesake), SpecOf(index));
+    if (exists && !namesake->uncommitted()) continue;
+    if (exists) {
+      // The metadata service must hear that this command wants it too. Otherwise an abort would drop it.
+      *request.mutable_index() = *namesake;
+      if (namesake->collation().empty() && !usual.empty())
+        request.mutable_index()->set_collation(R"({"locale": "simple"})");
+    } else if (namesake != nullptr) {
       const bool same_entries = SameKey(namesake->key(), index.key()) && namesake->unique() == index.unique() &&
                                 namesake->sparse() == index.sparse() && namesake->filter() == index.filter() &&
                                 namesake->collation() == index.collation();
@@ -113,6 +119,9 @@ Task Register(Command& command, const Indexes& present, Indexes& wanted, std::ve
     }
     v1::CreateIndexResponse response;
     request.set_collection(command.collection);
+    uint64_t step = 0;
+    TERRANE_CO_RETURN_IF_ERROR(co_await JoinStep(command, &step));
+    request.set_step(step);
     const absl::Status status = co_await CallAdmin(command, request, &response);
     if (!status.ok()) co_return absl::IsInvalidArgument(status) ? WithCode(status, Code::kCannotCreateIndex) : status;
     index = response.index();
@@ -162,10 +171,16 @@ Task OpenForIndexes(Command& command, Indexes* present, bool* is_new) {
   }
   std::shared_ptr<const proxy::OpenCollection> collection;
   TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
+  const absl::Status fetched = co_await FetchIndexes(command, present);
+  if (!IsMissingCollection(fetched)) co_return fetched;
+  // This proxy has not heard yet that the collection was dropped or renamed.
+  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
   co_return co_await FetchIndexes(command, present);
 }
 
-// An index belongs to no transaction. So it may be new only where that is hard to notice, as in MongoDB.
+// A new index holds for the writes of other clients at once. So a transaction may create it only where that is hard to
+// notice.
 Task CheckInTransaction(Command& command, const Indexes& present, const Indexes& wanted) {
   const auto exists = [&](const v1::Index& index) { return IndexNamed(present, index.name()) != nullptr; };
   if (std::ranges::all_of(wanted, exists)) co_return absl::OkStatus();

@@ -4,6 +4,7 @@
 
 #include "common/limits/collection_name.h"
 #include "document/collection_kind.h"
+#include "net/rpc/transaction_errors.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/catalog/collection_kinds.h"
 #include "proxy/mongo/catalog/index_specs.h"
@@ -219,12 +220,26 @@ Task Create(Command& command) {
   // MongoDB's manual says to do that for a larger profile. A stored collection would hide it.
   if (IsProfile(command.collection) && request.options().has_capped_bytes()) co_return absl::OkStatus();
   request.set_unlisted_until_ms(UnlistedUntil(command));
-  Task creation =
-      request.options().ByteSizeLong() == 0 ? CreateUnsharded(command) : ChangeCollections(command, request, &response);
-  const absl::Status status = co_await std::move(creation);
-  if (status.ok()) co_return co_await NoteCreation(command, /*is_new=*/true);
-  if (!absl::IsAlreadyExists(status)) co_return status;
-  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+  const bool is_bare = request.options().ByteSizeLong() == 0;
+  uint64_t step = 0;
+  TERRANE_CO_RETURN_IF_ERROR(co_await JoinStep(command, &step));
+  request.set_step(step);
+  // Outside of transactions, the metadata service takes the name from an open one.
+  constexpr int kAttempts = 4;
+  for (int attempt = 1;; ++attempt) {
+    request.clear_request_id();
+    Task creation = is_bare ? CreateUnsharded(command) : ChangeCollections(command, request, &response);
+    const absl::Status status = co_await std::move(creation);
+    if (status.ok()) co_return co_await NoteCreation(command, /*is_new=*/true);
+    if (!absl::IsAlreadyExists(status)) co_return status;
+    TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+    const bool is_gone = command.shared.proxy.routes->Get()->FindCollection(command.collection) == nullptr;
+    if (step == 0 || (!is_gone && !MustContest(command))) break;
+    // Only a bare collection can be shared.
+    if (attempt == kAttempts || (!is_gone && !is_bare && KnownOptions(command)->ByteSizeLong() == 0))
+      co_return rpc::WriteConflict(StrCat("another transaction creates ", command.collection));
+    TERRANE_CO_RETURN_IF_ERROR(co_await Contest(command));
+  }
   TERRANE_CO_RETURN_IF_ERROR(co_await NoteCreation(command, /*is_new=*/false));
   if (SameKey(proxy::OptionsOf(*KnownOptions(command)).Finish(), proxy::OptionsOf(request.options()).Finish()))
     co_return absl::OkStatus();
