@@ -83,6 +83,8 @@ TEST_F(RetryIdTest, FindsItsWritesAfterAReshardingHasDroppedTheOldDocuments) {
     EXPECT_EQ(client().Delete(kItems, Bson(R"({"_id": 100})"), false, Id(2)).value(), 1);
     EXPECT_EQ(client().Delete(kItems, Bson(R"({"n": 0})"), false, Id(3)).value(), 1);
     EXPECT_EQ(client().Apply({AddWhere(kItems, R"({"_id": 5})")}, Id(4)).value().modified(), 1);
+    EXPECT_EQ(client().DeleteMany(kItems, Bson(R"({"g": {"$gte": 15}})"), {.retry = Id(5).retry}).value(), 5);
+    EXPECT_EQ(client().Delete(kItems, Bson(R"({"g": {"$in": [8, 9]}})"), true, Id(6)).value(), 2);
   };
   write();
   const std::vector<std::string> before = All();

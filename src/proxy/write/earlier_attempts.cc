@@ -95,9 +95,9 @@ void KeepBestRecords(RecordAnswers* answers, RecordsByNumber* records) {
 }
 
 // `request` has the session and the statements.
-Task<absl::StatusOr<RecordsByNumber>> SearchFormer(const StatementContext& context,
-                                                   const routing::FormerNames::Shared& former,
-                                                   v1::FindRecordsRequest request) {
+Task<absl::StatusOr<RecordAnswers>> SearchFormer(const StatementContext& context,
+                                                 const routing::FormerNames::Shared& former,
+                                                 v1::FindRecordsRequest request) {
   request.set_collection_id(former->record.collection_id());
   request.set_lost_name_at(former->record.revision());
   const bool lists = FormerNamesOf(context).LacksSessions(*former) && !former->is_being_listed.exchange(true);
@@ -111,9 +111,7 @@ Task<absl::StatusOr<RecordsByNumber>> SearchFormer(const StatementContext& conte
     for (size_t i = 0; i < answers.size(); ++i) sessions[i].Swap(answers[i].mutable_sessions());
     FormerNamesOf(context).SetSessions(former, sessions);
   }
-  RecordsByNumber records;
-  KeepBestRecords(&answers, &records);
-  co_return records;
+  co_return answers;
 }
 
 // As much of it as decides under which key a statement has left its record.
@@ -166,7 +164,9 @@ Task<> AddOutcomesIn(const StatementContext& context, const routing::FormerNames
     }
     writes.emplace(id.statement(), std::move(write));
   }
-  TERRANE_CO_ASSIGN_OR_RETURN(RecordsByNumber records, co_await SearchFormer(context, former, request));
+  TERRANE_CO_ASSIGN_OR_RETURN(RecordAnswers answers, co_await SearchFormer(context, former, request));
+  RecordsByNumber records;
+  KeepBestRecords(&answers, &records);
   for (auto& [number, record] : records) {
     const auto write = writes.find(number);
     if (write == writes.end() || routing::WorthOf(record) <= routing::RecordWorth::kOutcome) continue;
@@ -222,6 +222,25 @@ Task<> RepeatWithoutCollection(const StatementContext& context, const WriteList&
   co_return absl::OkStatus();
 }
 
+Task<absl::StatusOr<int64_t>> DeletedBeforeResharding(const StatementContext& context, v1::RetryId id) {
+  const auto map = context.environment->calls->table->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(context.collection->id);
+  if (routes == nullptr || routes->replaces.value() == 0) co_return 0;
+  v1::FindRecordsRequest request;
+  request.set_session(id.session());
+  request.add_statements()->set_number(id.statement());
+  int64_t deleted = 0;
+  const FormerList formers = FormersToSearch(context, routes->name, id);
+  for (const routing::FormerNames::Shared& former : formers) {
+    if (former->record.ending() != v1::FormerName::RESHARDED) continue;
+    TERRANE_CO_ASSIGN_OR_RETURN(const RecordAnswers answers, co_await SearchFormer(context, former, request));
+    for (const v1::FindRecordsResponse& answer : answers) {
+      for (const v1::RetryRecord& record : answer.records()) deleted += record.deleted();
+    }
+  }
+  co_return deleted;
+}
+
 Task<absl::StatusOr<std::optional<v1::RetryRecord>>> FindEarlierCommit(StatementContext context,
                                                                        std::vector<std::string_view> names,
                                                                        v1::RetryId id, bool also_present) {
@@ -233,7 +252,8 @@ Task<absl::StatusOr<std::optional<v1::RetryRecord>>> FindEarlierCommit(Statement
     RecordsByNumber records;
     const FormerList formers = FormersToSearch(context, name, id);
     for (size_t i = 0; i < formers.size() && records.empty(); ++i) {
-      TERRANE_CO_ASSIGN_OR_RETURN(records, co_await SearchFormer(context, formers[i], request));
+      TERRANE_CO_ASSIGN_OR_RETURN(RecordAnswers answers, co_await SearchFormer(context, formers[i], request));
+      KeepBestRecords(&answers, &records);
     }
     if (const routing::CollectionRoutes* const present = map->FindCollection(name);
         also_present && present != nullptr) {

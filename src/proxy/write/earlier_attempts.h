@@ -39,6 +39,9 @@ Task<absl::StatusOr<EarlierOutcomes>> FindEarlierOutcomes(const StatementContext
 // statement has run before, the whole list gets it.
 Task<> RepeatWithoutCollection(const StatementContext& context, const WriteList& list, WriteAnswer* answer);
 
+// How many documents a deletion of all matches has removed from the collections that reshardings have replaced by this one.
+Task<absl::StatusOr<int64_t>> DeletedBeforeResharding(const StatementContext& context, v1::RetryId id);
+
 // The outcome of a batch on these collections, if it has committed in a former one. `also_present`: or in those that have
 // the names now.
 Task<absl::StatusOr<std::optional<v1::RetryRecord>>> FindEarlierCommit(StatementContext context,

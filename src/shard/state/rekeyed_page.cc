@@ -6,6 +6,7 @@
 
 #include "cluster/routing/resume_key.h"
 #include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key.h"
@@ -161,7 +162,9 @@ class Rekeyer {
 
   absl::Status AddChange(CopyId copy, const v1::Change& change, const std::string& left_key) {
     if (!left_key.empty()) {
-      v1::Change& deletion = *Add(left_key, change.id(), "", change.deleted() ? change.retry() : "");
+      // From that level on, retries find the records of deletions in the old collection.
+      const bool has_record = change.deleted() && feature_level_ < kVersion03Level;
+      v1::Change& deletion = *Add(left_key, change.id(), "", has_record ? change.retry() : "");
       deletion.set_deleted(true);
       deletion.set_old_key(change.shard_key());
       bytes_ += std::ssize(change.shard_key());

@@ -63,6 +63,8 @@ class RecordSearch {
       worth_ = routing::RecordWorth::kNone;
       TERRANE_RETURN_IF_ERROR(statement.has_named() ? SearchByKey(*view, statement)
                                                     : SearchByNumber(*view, copies, statement.number()));
+      if (request_.resharded() && !statement.has_named() && best_.deleted() > 0 && !best_.of_one())
+        TERRANE_RETURN_IF_ERROR(SumDeletions(*view, statement.number()));
       if (worth_ != routing::RecordWorth::kNone) response->add_records()->Swap(&best_);
     }
     TERRANE_RETURN_IF_ERROR(CheckStillHere());
@@ -119,6 +121,26 @@ class RecordSearch {
       }
       TERRANE_RETURN_IF_ERROR(cursor->status());
     }
+    return absl::OkStatus();
+  }
+
+  // A resharding cannot copy the records of deleted documents. So one record stands for all that a statement has left here.
+  absl::Status SumDeletions(const storage::ReadView& view, int64_t number) {
+    if (worth_ != routing::RecordWorth::kWhole) return absl::OkStatus();
+    int64_t deleted = 0;
+    int visited = 0;
+    v1::RetryRecord record;
+    for (const RecordPlace& place : places_) {
+      const auto cursor = view.RetriesOf(place.copy, request_.session(), number, place.range);
+      for (; cursor->Valid(); cursor->Next()) {
+        if (++visited % kCheckEvery == 0) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
+        if (!record.ParseFromArray(cursor->record().data(), static_cast<int>(cursor->record().size())))
+          return DataLoss("a stored retry record is damaged");
+        if (record.decision() == v1::RetryRecord::NO_TRANSACTION && !record.left_behind()) deleted += record.deleted();
+      }
+      TERRANE_RETURN_IF_ERROR(cursor->status());
+    }
+    best_.set_deleted(deleted);
     return absl::OkStatus();
   }
 

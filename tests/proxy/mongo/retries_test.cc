@@ -109,6 +109,9 @@ TEST_F(DriverRetriesTest, OutlastAShardingAndTheEndOfTheOldDocuments) {
 
 TEST_F(DriverRetriesTest, OutlastASpread) {
   Write();
+  // In the same collection, a repeated bulk can find new matches, as in MongoDB.
+  commands_[5] = commands_[6];
+  answers_[5] = answers_[6];
   Terrane({"collection", "spread", "t.c"});
   Terrane({"chunk", "split", "t.c", "--at", R"({"_id": 10})"});
   for (const char* const shard : {"s1", "s2"}) {
