@@ -15,8 +15,6 @@
 namespace terrane::access {
 namespace {
 
-constexpr int kQueues = 4;  // that a request meets on its way: at the proxy, the shard, the log and the store
-
 constexpr std::chrono::seconds kCancelledStatementsStay(5);
 
 double MillisecondsIn(std::chrono::nanoseconds duration) {
@@ -126,8 +124,9 @@ void Operations::EndInterval(MonotonicTime now) {
     const StandingQueue::Interval own = std::exchange(part.interval, {});
     all.ended += own.ended;
     all.slow += own.slow;
+    all.slow_time += own.slow_time;
   }
-  queue_limit_ = queue_.Update(all, kQueues * limits_.max_queue_time);
+  queue_limit_ = queue_.Update(all, limits_.max_queue_time);
 }
 
 absl::Status Operations::TakeRoom(const Account& account) {
@@ -186,7 +185,10 @@ absl::Status Operations::End(Running* running, absl::Status status) {
     if (!status.ok()) ++figures.errors;
     if (operation.limited && status.ok()) {
       ++part.interval.ended;
-      if (lasted > kQueues * limits_.max_queue_time) ++part.interval.slow;
+      if (lasted > StandingQueue::kQueues * limits_.max_queue_time) {
+        ++part.interval.slow;
+        part.interval.slow_time += lasted;
+      }
     }
   }
   if (operation.limited) {

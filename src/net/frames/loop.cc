@@ -118,26 +118,28 @@ void Loop::RunRoundEnd() {
 }
 
 bool Loop::LagsBehind(std::chrono::nanoseconds limit) {
-  constexpr int kLimitsOfPatience = 4;
   long_round_ = limit;
-  if (++requests_in_round_ <= kRequestsWithoutLag || !long_rounds_since_ || round_lags_) return round_lags_;
-  const MonotonicTime now = Clock::System()->Now();
-  return round_lags_ = now - round_began_ > limit && now - *long_rounds_since_ > kLimitsOfPatience * limit;
+  if (++requests_in_round_ <= kRequestsWithoutLag || !lag_.lasts() || round_lags_) return round_lags_;
+  return round_lags_ = Clock::System()->Now() - round_began_ > limit;
 }
 
 int Loop::Wait(epoll_event* events) {
   round_lags_ = false;
   requests_in_round_ = 0;
   if (long_round_.count() == 0) return epoll_wait(epoll_, events, kEvents, TimeToWait());
-  const bool was_long = round_began_.count() != 0 && Clock::System()->Now() - round_began_ > long_round_;
+  const MonotonicTime ended = Clock::System()->Now();
+  const std::chrono::nanoseconds length = ended - round_began_;
+  const bool was_long = round_began_.count() != 0 && length > long_round_;
   int ready = was_long ? epoll_wait(epoll_, events, kEvents, 0) : 0;
   if (ready > 0) {
-    if (!long_rounds_since_) long_rounds_since_ = round_began_;
+    lag_.NoteLate(ended, length, /*wait=*/length, long_round_);
   } else {
-    long_rounds_since_.reset();
+    lag_.NoteInTime();
     ready = epoll_wait(epoll_, events, kEvents, TimeToWait());
   }
+  const bool was_stopped = ready < 0 && errno == EINTR;  // SIGCONT ends the wait like this
   round_began_ = Clock::System()->Now();
+  if (was_stopped) lag_.NoteStall(round_began_, round_began_ - ended);
   return ready;
 }
 

@@ -12,6 +12,7 @@
 
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
+#include "common/runtime/lasting_lag.h"
 
 struct epoll_event;
 
@@ -53,8 +54,8 @@ class Loop {
   void WakeAt(MonotonicTime time, std::weak_ptr<Watcher> watcher);
 
   // Whether requests arrive faster than this loop can run them: this round has already lasted longer than `limit`, like
-  // all rounds for a while before it. Refusing the rest of the round then keeps the wait in the sockets short. A single long
-  // round does not count. Ask once for each request, and always with the same limit.
+  // all rounds of a LastingLag before it. Refusing the rest of the round then keeps the wait in the sockets short. Ask once
+  // for each request, and always with the same limit.
   //
   // The first requests of a round never lag. So few are no queue: they are slow because other processes have the CPU. A
   // driver opens this many connections by default, and would pass a refusal on to its application.
@@ -101,8 +102,8 @@ class Loop {
   std::chrono::nanoseconds long_round_{0};  // the limit of LagsBehind; 0: rounds are not measured
   MonotonicTime round_began_{0};
   int64_t requests_in_round_ = 0;
-  bool round_lags_ = false;                         // saves a look at the clock for each refusal
-  std::optional<MonotonicTime> long_rounds_since_;  // all rounds since then were long, and followed each other at once
+  bool round_lags_ = false;  // saves a look at the clock for each refusal
+  LastingLag lag_;           // of long rounds that follow each other at once
   std::chrono::nanoseconds gathering_{0};
   std::thread thread_;
 };

@@ -4,61 +4,67 @@
 #include <unistd.h>
 
 #include <future>
+#include <optional>
 #include <thread>
-#include <vector>
+#include <utility>
 
 #include "net/frames/loop.h"
 
 namespace terrane::frames {
 namespace {
 
-// Brings requests in every round, and notes whether the loop lags behind at the last of them.
+constexpr std::chrono::milliseconds kLimit{2};
+constexpr std::chrono::milliseconds kPatience = LastingLag::kPatienceInQueueTimes * kLimit;
+
+// Brings requests in every round, until the loop lags behind at the last of them.
 class BusySocket final : public Loop::Watcher {
  public:
-  static constexpr std::chrono::milliseconds kLimit{5};
-  static constexpr size_t kRounds = 8;
-
-  explicit BusySocket(int requests) : requests_(requests) {}
+  // The loop stands still for `stall` in the first round.
+  BusySocket(int requests, std::chrono::milliseconds stall, int most_rounds)
+      : requests_(requests), stall_(stall), rounds_left_(most_rounds) {}
   ~BusySocket() override { close(fd); }
   void OnReady(uint32_t) override {
-    std::this_thread::sleep_for(2 * kLimit);  // the work
+    std::this_thread::sleep_for(2 * kLimit + std::exchange(stall_, {}));  // the work
     for (int i = 1; i < requests_; ++i) EXPECT_FALSE(Loop::Current()->LagsBehind(kLimit));
-    lagged_.push_back(Loop::Current()->LagsBehind(kLimit));
-    if (lagged_.size() < kRounds) return;
+    const bool lags = Loop::Current()->LagsBehind(kLimit);
+    if (!lags && --rounds_left_ > 0) return;
     Loop::Current()->Forget(fd);
-    ended.set_value(lagged_);
+    lagged.set_value(lags);
   }
 
   const int fd = eventfd(1, EFD_CLOEXEC);  // always readable
-  std::promise<std::vector<bool>> ended;
+  std::promise<bool> lagged;
 
  private:
   const int requests_;
-  std::vector<bool> lagged_;
+  std::chrono::milliseconds stall_;
+  int rounds_left_;
 };
 
-TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
+// nullopt: the loop does not lag.
+std::optional<std::chrono::nanoseconds> UntilLag(int requests, std::chrono::milliseconds stall, int most_rounds) {
   Loop loop("test");
-  // The second time, the loop has had nothing to do in between.
-  for (int time = 0; time < 2; ++time) {
-    const auto socket = std::make_shared<BusySocket>(Loop::kRequestsWithoutLag + 1);
-    loop.Post([&] { loop.Watch(socket->fd, EPOLLIN, socket); });
-    const std::vector<bool> lagged = socket->ended.get_future().get();
-    EXPECT_FALSE(lagged.front());
-    EXPECT_TRUE(lagged.back());
-    for (int round = 0; round < 2; ++round) {
-      const auto passed = std::make_shared<std::promise<void>>();
-      loop.Post([passed] { passed->set_value(); });
-      passed->get_future().wait();
-    }
-  }
+  const auto socket = std::make_shared<BusySocket>(requests, stall, most_rounds);
+  const MonotonicTime began = Clock::System()->Now();
+  loop.Post([&] {
+    loop.LagsBehind(kLimit);  // rounds are measured from now on
+    loop.Watch(socket->fd, EPOLLIN, socket);
+  });
+  if (!socket->lagged.get_future().get()) return std::nullopt;
+  return Clock::System()->Now() - began;
+}
+
+TEST(LaggingLoopTest, LagsOnlyAfterLongRoundsInARow) {
+  EXPECT_GE(UntilLag(Loop::kRequestsWithoutLag + 1, {}, 10'000), kPatience);
+}
+
+TEST(LaggingLoopTest, TakesTimeToCatchUpAfterAStall) {
+  EXPECT_GE(UntilLag(Loop::kRequestsWithoutLag + 1, kPatience, 10'000),
+            (1 + LastingLag::kCatchingUpInStalls) * kPatience);
 }
 
 TEST(LaggingLoopTest, DoesNotLagWithTheConnectionsOfOneDriver) {
-  Loop loop("test");
-  const auto socket = std::make_shared<BusySocket>(100);
-  loop.Post([&] { loop.Watch(socket->fd, EPOLLIN, socket); });
-  EXPECT_EQ(socket->ended.get_future().get(), std::vector<bool>(BusySocket::kRounds, false));
+  EXPECT_EQ(UntilLag(100, {}, LastingLag::kPatienceInQueueTimes), std::nullopt);
 }
 
 TEST(LaggingLoopTest, BeginsTheNextRoundOnlyAfterGathering) {
