@@ -49,9 +49,9 @@ def poses_as_a_replica_set(site: Site) -> None:
     for number in range(50):
         counted.insert_one({})
         assert counted.count_documents({}) == number + 1
-    # With a label, the driver would run a transaction again that the other proxy may have committed.
+    # No shard has an outcome of this transaction, so the driver may run it again.
     reply = client.admin.command("commitTransaction", txnNumber=Int64(999), autocommit=False, check=False)
-    assert reply["code"] == 251 and "errorLabels" not in reply, reply
+    assert reply["code"] == 251 and reply["errorLabels"] == ["TransientTransactionError"], reply
 
 
 def stages_of(plan: Any) -> list[str]:

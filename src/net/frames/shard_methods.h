@@ -25,5 +25,7 @@
   METHOD(Resolve, ShardResolveRequest, ShardResolveResponse, 17, transactions) \
   METHOD(Write, ShardWriteRequest, ShardWriteResponse, 18, writes) \
   METHOD(KeepLocks, ShardLocksRequest, ShardLocksResponse, 19, transactions) \
-  METHOD(WrittenUntil, ShardTimeRequest, ShardTimeResponse, 20, transactions)
+  METHOD(WrittenUntil, ShardTimeRequest, ShardTimeResponse, 20, transactions) \
+  METHOD(FindOutcome, FindOutcomeRequest, FindOutcomeResponse, 21, transactions) \
+  METHOD(FindRecords, FindRecordsRequest, FindRecordsResponse, 22, writes)
 // clang-format on

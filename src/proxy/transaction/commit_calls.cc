@@ -53,6 +53,11 @@ std::shared_ptr<CommitCall> NewCommitCall(const StatementEnvironment& environmen
   return call;
 }
 
+absl::Status OutcomeIsUnknown(const absl::Status& why) {
+  return rpc::WithReason(Unavailable("the outcome of the transaction is unknown: ", MessageOf(why)),
+                         v1::ErrorDetail::OUTCOME_UNKNOWN);
+}
+
 bool IsDropped(const StatementEnvironment& environment, uint32_t collection) {
   return environment.calls->table->Get()->FindCollection(CollectionId(collection)) == nullptr;
 }

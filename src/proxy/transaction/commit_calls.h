@@ -17,6 +17,8 @@ std::shared_ptr<CommitCall> NewCommitCall(const StatementEnvironment& environmen
                                           v1::RecoveryToken token, MonotonicTime deadline,
                                           bool may_read_frozen = false);
 
+absl::Status OutcomeIsUnknown(const absl::Status& why);
+
 bool IsDropped(const StatementEnvironment& environment, uint32_t collection);
 
 // Sends Resolve to all these shards at once, except to removed ones. `done` gets the first error.

@@ -53,6 +53,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     MutexLock lock(transaction_->mutex_);
     token_ = transaction_->Token();
     placement_ = PlacementIn(*map);
+    const auto first_shards = transaction_->first_shards_;
     const TransactionSizes& sizes = transaction_->sizes_;
     const bool is_large =
         transaction_->knows_version_02_ &&
@@ -67,6 +68,9 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     const routing::ChunkRoute* const home =
         map->Find(CollectionId(token_.collection_id()), token_.primary().shard_key());
     if (!placement_ || home == nullptr) return then_(PlacementIsGone(), false);
+    // Another proxy may have called the transaction aborted before that shard could be told to refuse the commit.
+    if (first_shards != nullptr && first_shards->FindShard(home->shard) == nullptr)
+      return then_(rpc::SnapshotUnavailable("its first document has moved to a shard that was added meanwhile"), false);
     if (is_large && !call_.deadline()) deadline_ = std::max<MonotonicTime>(deadline_, Now() + patience_);
     home_ = home->shard;
     at_home_.clear();
@@ -167,6 +171,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
                                                          std::max<MonotonicTime>(deadline_, Now() + patience_));
     v1::RetryRecord& outcome = *commit->request.mutable_outcome() = counts_;
     outcome.set_decision(v1::RetryRecord::COMMITTED);
+    commit->request.set_of_session(transaction_->of_session_);
     if (!holders_.empty()) {
       commit->DoNotWaitForMoves();
       commit->Watch(call_.write_watch().get());

@@ -38,6 +38,7 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       began_(environment->calls->clock->Now()),
       locking_(options.locking),
       only_reads_(options.only_reads),
+      of_session_(options.of_session),
       author_(std::move(options.author)),
       sizes_(options.sizes),
       most_memory_(options.memory != nullptr ? static_cast<size_t>(options.memory->limit()) : SIZE_MAX),
@@ -182,6 +183,7 @@ void Transaction::Close(State state, const absl::Status& why) {
   if (locking_ != v1::LOCKS_NOTHING) locks_->EndSoon();
   freshness_.reset();
   memory_.Force(0);
+  first_shards_.reset();
   names_.reset();
   opened_early_.clear();
   missing_.clear();
@@ -239,6 +241,8 @@ absl::Status Transaction::EndStatement(absl::Status status) {
   if (!status.ok()) Fail(status);
   {
     MutexLock lock(mutex_);
+    if (of_session_ && state_ == State::kOpen && !std::exchange(has_answered_change_, primary_.has_primary()))
+      first_shards_ = environment_.calls->table->Get();
     const bool of_document = absl::IsInvalidArgument(failure_) || absl::IsAlreadyExists(failure_);
     if (state_ == State::kAborted && !of_document) {
       status = absl::IsAborted(failure_) && !rpc::MayRunAgain(failure_) ? CheckOpen() : failure_;
@@ -265,6 +269,7 @@ absl::Status Transaction::NoteOpened(std::string_view name,
           StrCat("its time is too long ago, or collection ", name, " was dropped, renamed or resharded since"));
     }
     if (!opened.ok() && state_ == State::kOpen) missing_.emplace(name);
+    if (!opened.ok()) opened_early_.erase(std::string(name));  // it has lost the name before the snapshot
     if (opened.ok() && state_ == State::kOpen) opened_early_.insert_or_assign(std::string(name), (*opened)->id);
     return opened.status();
   }

@@ -25,6 +25,7 @@
 
 namespace terrane::proxy {
 
+class StepOwner;
 class Transaction;
 struct StatementEnvironment;
 
@@ -59,6 +60,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
     bool only_reads = false;                   // a snapshot outside of a transaction; the shards limit its life
     v1::WriteAuthor author{};                  // for change streams; it needs no name
     TransactionSizes sizes{};
+    bool of_session = false;  // its client may ask other proxies for the outcome (outcome_search.h)
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
@@ -98,7 +100,22 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // Takes what the catalog has answered for a name. Returns its error, or SNAPSHOT_UNAVAILABLE if the name meant something
   // else at the time of the snapshot.
   absl::Status NoteOpened(std::string_view name, const absl::StatusOr<std::shared_ptr<const OpenCollection>>& opened);
-  // The names of the collections that its statements have made.
+  // Has the collections and indexes that its statements have made. Null: there are none.
+  std::shared_ptr<StepOwner> step() const {
+    const MutexLock lock(mutex_);
+    return step_;
+  }
+  void SetStep(std::shared_ptr<StepOwner> step) {
+    const MutexLock lock(mutex_);
+    step_ = std::move(step);
+  }
+  // Like state, but first aborts a transaction that has been open for too long.
+  State CheckedState() {
+    const MutexLock lock(mutex_);
+    CheckOpen().IgnoreError();
+    return state_;
+  }
+  // Below feature level 21: the names of the collections that its statements have made.
   void NoteCreated(const std::string& name) {
     const MutexLock lock(mutex_);
     created_.insert(name);
@@ -161,6 +178,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   const MonotonicTime began_;
   const v1::Locking locking_;
   const bool only_reads_;
+  const bool of_session_;
   const v1::WriteAuthor author_;
   const TransactionSizes sizes_;
   const size_t most_memory_;
@@ -176,6 +194,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   bool has_tried_commit_ ABSL_GUARDED_BY(mutex_) = false;
   int64_t statements_ ABSL_GUARDED_BY(mutex_) = 0;
   std::set<std::string> created_ ABSL_GUARDED_BY(mutex_);
+  std::shared_ptr<StepOwner> step_ ABSL_GUARDED_BY(mutex_);
   uint64_t time_ ABSL_GUARDED_BY(mutex_);
   WriteSet changes_ ABSL_GUARDED_BY(mutex_);
   std::optional<SentChanges> sent_ ABSL_GUARDED_BY(mutex_);  // set once it has become large
@@ -184,6 +203,9 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   bool needs_times_ ABSL_GUARDED_BY(mutex_);                    // of the shards, before the first call
   std::optional<Freshness> freshness_ ABSL_GUARDED_BY(mutex_);  // set when it has them
   v1::RecoveryToken primary_ ABSL_GUARDED_BY(mutex_);  // only collection and document; never changes once it has them
+  // With of_session_: has the shards that existed before the answer to the first change, or else to the last statement.
+  std::shared_ptr<const routing::ChunkMap> first_shards_ ABSL_GUARDED_BY(mutex_);
+  bool has_answered_change_ ABSL_GUARDED_BY(mutex_) = false;
   // The names of collections when the time was chosen. Null before that, and after the end.
   std::shared_ptr<const routing::ChunkMap> names_ ABSL_GUARDED_BY(mutex_);
   // What names meant to the statements before that. names_ must agree with it.

@@ -4,6 +4,7 @@
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/commit_calls.h"
+#include "proxy/transaction/outcome_search.h"
 #include "proxy/transaction/transaction.h"
 
 namespace terrane::proxy {
@@ -25,8 +26,7 @@ void SettleOutcome(const StatementEnvironment& environment, const frames::Call& 
     }
     if (absl::IsFailedPrecondition(status) || absl::IsInvalidArgument(status) || absl::IsUnimplemented(status))
       return then(NameTooOldShard(status, "transactions"));
-    then(rpc::WithReason(Unavailable("the outcome of the transaction is unknown: ", MessageOf(status)),
-                         v1::ErrorDetail::OUTCOME_UNKNOWN));
+    then(OutcomeIsUnknown(status));
   };
   settle->Start();
 }
@@ -102,11 +102,11 @@ void Transaction::Refused(const frames::Call& call, const absl::Status& refusal,
   const v1::RecoveryToken token = Token();
   lock.unlock();
   if (certain) return done(Conclude(refusal));
-  SettleOutcome(environment_, call, token,
-                [this, refusal, done = std::move(done)](const absl::StatusOr<v1::RetryRecord>& outcome) {
-                  if (!outcome.ok()) return done(outcome.status());
-                  done(Conclude(outcome->decision() == v1::RetryRecord::COMMITTED ? absl::OkStatus() : refusal));
-                });
+  RecoverOutcome(environment_, call, token,
+                 [this, refusal, done = std::move(done)](const absl::StatusOr<v1::RetryRecord>& outcome) {
+                   if (!outcome.ok()) return done(outcome.status());
+                   done(Conclude(outcome->decision() == v1::RetryRecord::COMMITTED ? absl::OkStatus() : refusal));
+                 });
 }
 
 absl::Status Transaction::Conclude(absl::Status outcome) {

@@ -189,19 +189,20 @@ void TransactionHandlers::Run(const frames::Call& call, const v1::StatementReque
 void TransactionHandlers::Commit(const frames::Call& call, const v1::CommitRequest* request, v1::CommitResponse*,
                                  frames::Done done) const {
   if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
-  if (request->recovery_token().empty()) {
+  if (request->recovery_token().empty() && environment_->calls->table->Get()->feature_level() < kVersion03Level) {
     // It would work here. But repeated at another proxy, it would be taken for a transaction that has written nothing.
     const auto known = transactions_->Find(request->transaction());
     if (known.ok() && !(*known)->RecoveryToken().empty())
-      return done(InvalidArgument("recovery_token is empty; expected that of the last statement"));
+      return done(InvalidArgument(
+          "recovery_token is empty; until `terrane upgrade finish`, expected that of the last statement"));
   }
   transactions_->Commit(call, request->transaction(), request->recovery_token(), std::move(done));
 }
 
-void TransactionHandlers::Abort(const frames::Call&, const v1::AbortRequest* request, v1::AbortResponse*,
+void TransactionHandlers::Abort(const frames::Call& call, const v1::AbortRequest* request, v1::AbortResponse*,
                                 frames::Done done) const {
   if (absl::Status bad = CheckTransactionId(request->transaction()); !bad.ok()) return done(bad);
-  transactions_->Abort(request->transaction(), std::move(done));
+  transactions_->Abort(call, request->transaction(), std::move(done));
 }
 
 void TransactionHandlers::AddTo(frames::Methods* methods) const {

@@ -6,6 +6,8 @@
 #include "net/rpc/scram.h"
 #include "net/rpc/transaction_errors.h"
 #include "proxy/statement.h"
+#include "proxy/transaction/commit_calls.h"
+#include "proxy/transaction/outcome_search.h"
 
 namespace terrane::proxy {
 namespace {
@@ -66,7 +68,7 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
-  Transaction::Options options{.id = id, .locking = locking, .author = std::move(author)};
+  Transaction::Options options{.id = id, .locking = locking, .author = std::move(author), .of_session = true};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
     if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));
@@ -90,6 +92,8 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::Retry
 absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Find(const v1::RetryId& id) {
   MutexLock lock(mutex_);
   const auto found = by_session_.find(id.session());
+  if (found != by_session_.end() && found->second->transaction->id().statement() > id.statement())
+    return rpc::NoSuchTransaction("its session has begun one with a greater number, and can have only one at a time");
   if (found == by_session_.end() || found->second->transaction->id().statement() != id.statement()) {
     return rpc::NoSuchTransaction(
         StrCat("this proxy does not know it. It was open for more than ", kTransactionLifetime.count(),
@@ -100,38 +104,64 @@ absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Find(const v1::RetryI
   return found->second->transaction;
 }
 
-void Transactions::Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done) {
+void Transactions::Commit(const frames::Call& call, const v1::RetryId& id, std::optional<std::string_view> token,
+                          frames::Done done) {
   const absl::StatusOr<std::shared_ptr<Transaction>> known = Find(id);
   if (known.ok()) return (*known)->Commit(call, std::move(done));
-  if (token.empty()) return done(known.status());  // it has changed nothing
-  v1::RecoveryToken parsed;
-  if (!parsed.ParseFromString(std::string(token)) || parsed.transaction().session() != id.session() ||
-      parsed.transaction().statement() != id.statement()) {
-    return done(WrongRecoveryToken());
-  }
   done = [unknown = known.status(), done = std::move(done)](const absl::Status& status) {
     done(rpc::MayRunAgain(status) ? unknown : status);
   };
+  if (token.value_or("").empty()) {
+    const absl::Status before_upgrade =
+        token ? known.status()
+              : rpc::WithReason(FailedPrecondition("this proxy does not know the transaction. Until `terrane upgrade "
+                                                   "finish`, it cannot tell whether another one has committed it"),
+                                v1::ErrorDetail::OUTCOME_FORGOTTEN);
+    return SearchOutcome(environment_, call, id, /*time=*/0, call.DeadlineOr(environment_.default_deadline),
+                         [before_upgrade, done = std::move(done)](const auto& outcome) {
+                           done(AwaitsUpgrade(outcome.status()) ? before_upgrade : StatusOfOutcome(outcome));
+                         });
+  }
+  v1::RecoveryToken parsed;
+  if (!parsed.ParseFromString(std::string(*token)) || parsed.transaction().session() != id.session() ||
+      parsed.transaction().statement() != id.statement()) {
+    return done(WrongRecoveryToken());
+  }
   if (environment_.calls->table->Get()->FindCollection(CollectionId(parsed.collection_id())) != nullptr)
     return Recover(call, parsed, std::move(done));
-  environment_.calls->refresher->Refresh(
-      call.DeadlineOr(environment_.default_deadline), [this, &call, parsed, done](const absl::Status& status) {
-        status.ok() ? Recover(call, parsed, done)
-                    : done(Unavailable("the outcome of the transaction is unknown: ", MessageOf(status)));
-      });
+  environment_.calls->refresher->Refresh(call.DeadlineOr(environment_.default_deadline),
+                                         [this, &call, parsed, done](const absl::Status& status) {
+                                           status.ok() ? Recover(call, parsed, done) : done(OutcomeIsUnknown(status));
+                                         });
 }
 
 void Transactions::Recover(const frames::Call& call, const v1::RecoveryToken& token, frames::Done done) {
   const auto map = environment_.calls->table->Get();
   const routing::CollectionRoutes* const collection = map->FindCollection(CollectionId(token.collection_id()));
   if (collection != nullptr && !IsWellFormed(token.primary(), *collection)) return done(WrongRecoveryToken());
-  SettleOutcome(environment_, call, token,
-                [done = std::move(done)](const auto& outcome) { done(StatusOfOutcome(outcome)); });
+  RecoverOutcome(environment_, call, token,
+                 [done = std::move(done)](const auto& outcome) { done(StatusOfOutcome(outcome)); });
 }
 
-void Transactions::Abort(const v1::RetryId& id, frames::Done done) {
+void Transactions::Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done) {
+  // Clients also abort the transactions that an overload has refused, and they ignore the answer. So that must stay cheap.
+  constexpr int kMostSearches = 16;
+  constexpr std::chrono::seconds kTimeForSearch{1};
   const absl::StatusOr<std::shared_ptr<Transaction>> known = Find(id);
-  known.ok() ? (*known)->Abort(std::move(done)) : done(known.status());
+  if (known.ok()) return (*known)->Abort(std::move(done));
+  if (searching_aborts_.fetch_add(1) >= kMostSearches) {
+    --searching_aborts_;
+    return done(OutcomeIsUnknown(Unavailable("this proxy does not know it, and searches for too many others")));
+  }
+  const MonotonicTime deadline =
+      std::min<MonotonicTime>(call.DeadlineOr(kTimeForSearch), environment_.calls->clock->Now() + kTimeForSearch);
+  SearchOutcome(
+      environment_, call, id, /*time=*/0, deadline,
+      [this, unknown = known.status(), done = std::move(done)](const auto& outcome) {
+        --searching_aborts_;
+        if (!outcome.ok()) return done(AwaitsUpgrade(outcome.status()) ? unknown : outcome.status());
+        done(StatusOfOutcome(outcome).ok() ? FailedPrecondition("the transaction has been committed") : unknown);
+      });
 }
 
 void Transactions::EndSessions(std::optional<std::string_view> session) {

@@ -2,9 +2,11 @@
 // outcome of a commit is stored on its shard.
 #pragma once
 
+#include <atomic>
 #include <list>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/container/flat_hash_map.h"
@@ -36,9 +38,14 @@ class Transactions {
   // For unlisted ones that would choose the same document. Side by side, all but one would lose.
   std::shared_ptr<Turns> TurnsOf(CollectionId collection, std::string_view filter);
 
-  // As Transaction::Commit. Asks the shard that the token names if the transaction is not known here.
-  void Commit(const frames::Call& call, const v1::RetryId& id, std::string_view token, frames::Done done);
-  void Abort(const v1::RetryId& id, frames::Done done);
+  // As Transaction::Commit. Asks the shards if the transaction is not known here.
+  //
+  // `token` is empty if the client has got none, and nullopt if it would not send one. The difference counts below feature
+  // level 21, where only a token finds an outcome: a client that has got none has changed nothing.
+  void Commit(const frames::Call& call, const v1::RetryId& id, std::optional<std::string_view> token,
+              frames::Done done);
+  // As Transaction::Abort. For a transaction that is not known here, NO_SUCH_TRANSACTION says that it cannot commit.
+  void Abort(const frames::Call& call, const v1::RetryId& id, frames::Done done);
   // Aborts the open transaction of this session, or of all sessions for nullopt.
   void EndSessions(std::optional<std::string_view> session);
 
@@ -76,6 +83,7 @@ class Transactions {
   const TransactionSizes sizes_;
   Budget memory_;  // for changes
   ShardTimes shard_times_{&environment_};
+  std::atomic<int> searching_aborts_{0};
   Mutex mutex_;
   Entries entries_ ABSL_GUARDED_BY(mutex_);  // the one that was idle longest comes first
   absl::flat_hash_map<std::string, Entries::iterator> by_session_ ABSL_GUARDED_BY(mutex_);

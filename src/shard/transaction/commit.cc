@@ -7,6 +7,7 @@
 #include <any>
 #include <iterator>
 
+#include "cluster/routing/retry_records.h"
 #include "net/rpc/transaction_errors.h"
 #include "shard/transaction/transaction_write.h"
 
@@ -40,7 +41,9 @@ class CommitOperation : public TransactionWrite {
       EndLocks();
       return End(absl::OkStatus());
     }
-    Begin({DocumentLatch(copy(), request_.primary().shard_key(), request_.primary().id())});
+    std::vector<LatchName> latches = {DocumentLatch(copy(), request_.primary().shard_key(), request_.primary().id())};
+    if (request_.of_session()) latches.push_back(OutcomeLatch(request_.transaction()));
+    Begin(std::move(latches));
   }
 
  private:
@@ -48,7 +51,7 @@ class CommitOperation : public TransactionWrite {
 
   absl::Status CheckOwned() const override {
     const std::string_view key = request_.primary().shard_key();
-    return CheckKeys(core_, route_, {&key, 1}, /*write=*/!route_.frozen());
+    return CheckOwnsKeys(core_, route_, {&key, 1}, /*write=*/!route_.frozen());
   }
 
   absl::Status Decide() override {
@@ -57,8 +60,9 @@ class CommitOperation : public TransactionWrite {
     TERRANE_ASSIGN_OR_RETURN(auto stored, FindRecord(*ground.view, copy(), request_.primary().shard_key(),
                                                      request_.primary().id(), request_.transaction()));
     if (stored) {
-      if (stored->decision() == v1::RetryRecord::NO_TRANSACTION) {
-        return InvalidArgument("this retry id was used for another write. Take a new one for each write");
+      if (stored->decision() == v1::RetryRecord::NO_TRANSACTION ||
+          !routing::FitsChecksum(*stored, request_.outcome().checksum())) {
+        return routing::RetryIdOfAnotherWrite();
       }
       *response_.mutable_outcome() = *std::move(stored);
       EndLocks();
@@ -71,6 +75,8 @@ class CommitOperation : public TransactionWrite {
       End(absl::OkStatus());
       return absl::OkStatus();
     }
+    if (request_.of_session() && core_.applier->refused_commits().Has(request_.transaction()))
+      return rpc::SnapshotUnavailable("another proxy has been asked for the outcome before the commit arrived");
     TERRANE_RETURN_IF_ERROR(CheckParts());
     const bool has_prepared = request_.outcome().has_prepared();
     if (has_prepared) TERRANE_RETURN_IF_ERROR(AdmitPrepared(*ground.view));
@@ -96,11 +102,7 @@ class CommitOperation : public TransactionWrite {
   absl::Status CheckAge() const {
     if (request_.time() == 0) return absl::OkStatus();
     if (request_.outcome().decision() == v1::RetryRecord::COMMITTED) return CheckYoung();
-    const auto age = core_.proposer->LogWall() - WallOfHybrid(request_.time());
-    if (age < core_.retry_lifetime * 9 / 10) return absl::OkStatus();
-    return rpc::WithReason(
-        FailedPrecondition("the transaction is so old that the shard no longer knows whether it has committed"),
-        v1::ErrorDetail::OUTCOME_FORGOTTEN);
+    return CheckRemembered(core_, request_.time());
   }
 
   absl::Status AdmitPrepared(const storage::ReadView& view) {
@@ -124,9 +126,11 @@ class CommitOperation : public TransactionWrite {
     };
     const auto found = std::find_if(parts.begin(), parts.end(), has_route);
     v1::WriteEntry& part = found != parts.end() ? *found : (*parts.Add() = NewEntry().write());
-    // The repetition of an update may search for its document.
+    // Whoever asks for one of these outcomes may not know its document.
+    const bool is_searched =
+        request_.of_session() || request_.outcome().of_key_change() || request_.outcome().checksum() != 0;
     AddOutcome(request_.primary().shard_key(), request_.primary().id(),
-               NewRetry(request_.transaction(), request_.outcome()), !request_.outcome().of_key_change(), &part);
+               NewRetry(request_.transaction(), request_.outcome()), !is_searched, &part);
     return entry;
   }
 
@@ -160,7 +164,7 @@ class AskOutcomeOperation : public WriteOperation {
   // A stored outcome is final, so it may be read during a switch. The applier refuses to store one then.
   absl::Status CheckOwned() const override {
     const std::string_view key = request_.primary().shard_key();
-    return CheckKeys(core_, route_, {&key, 1}, /*write=*/false);
+    return CheckOwnsKeys(core_, route_, {&key, 1}, /*write=*/false);
   }
 
   // Sets the response. Returns a term if the answer must be stored first.
@@ -174,6 +178,7 @@ class AskOutcomeOperation : public WriteOperation {
     const bool is_decided = outcome || given_up || request_.replaced();
     if (!is_decided && !request_.give_up()) return std::nullopt;
     *response_.mutable_resolve()->mutable_attempt() = request_.attempt();
+    response_.set_committed(outcome && outcome->decision() == v1::RetryRecord::COMMITTED);
     if (outcome && IsSameId(outcome->prepared().attempt(), request_.attempt()))
       response_.mutable_resolve()->set_commit_time(outcome->prepared().commit_time());
     return is_decided ? std::nullopt : std::optional(ground.term);

@@ -34,6 +34,9 @@ class TransactionPath {
               terrane::v1::ShardCommitResponse* response, DoneCallback done);
   void AskOutcome(CallState call, const terrane::v1::AskOutcomeRequest* request,
                   terrane::v1::AskOutcomeResponse* response, DoneCallback done);
+  // find_outcome.cc
+  void FindOutcome(CallState call, const terrane::v1::FindOutcomeRequest* request,
+                   terrane::v1::FindOutcomeResponse* response, DoneCallback done);
   // prepare.cc
   void Prepare(CallState call, const terrane::v1::ShardPrepareRequest* request,
                terrane::v1::ShardPrepareResponse* response, DoneCallback done);
@@ -119,6 +122,8 @@ inline LatchName LockOfValues(CopyId copy, const CopyIndex& index, std::string_v
   return DocumentLatch(copy, index.record.definition().name(), values);
 }
 
+// OUTCOME_FORGOTTEN: the outcome of a transaction with this snapshot may have expired.
+absl::Status CheckRemembered(const Core& core, uint64_t time);
 // Adds where the document of a WRITE_CONFLICT lies, so that the proxy knows where to claim it.
 absl::Status WithPlace(const absl::Status& conflict, const Core& core, CopyId copy, const DocumentPlace& place);
 // WRITE_CONFLICT: the document is locked, or was written after `time`, even if it has the same content again.

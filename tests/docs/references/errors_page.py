@@ -72,7 +72,7 @@ def mongo_section(codes: list[MongoCode], kinds: dict[str, str]) -> list[str]:
             "The codes mean what they mean in MongoDB. The third column names Terrane's errors that become this code, "
             "unless the command chooses another one. An error that fits no row gets 96.",
             "The last column says what a driver may run again; the labels of the error tell it so. "
-            "After `OUTCOME_FORGOTTEN` there is no such label, because the transaction may have committed.",
+            "After `OUTCOME_FORGOTTEN` the transaction may have committed, so the label is `UnknownTransactionCommitResult`.",
             table(["code", "name", "cause", "may be repeated"], rows)]
 
 

@@ -36,7 +36,7 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
   status = co_await statement();
   if (status.ok() && transaction.time() == 0)
     status = co_await CallbackOnLoop([&](frames::Done done) { transaction.SettleTime(std::move(done)); });
-  // The client has not got the recovery token, so it could not ask another proxy for the outcome of a commit.
+  // The client does not know whether the statement has run, so it must not commit.
   if (command.cancelled()) status.Update(absl::CancelledError("the client went away during a statement"));
   status = transaction.EndStatement(status);
   transactions.Trim();
@@ -48,20 +48,18 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
 
 Task CommitTransaction(Command& command) {
   const std::optional<ValueView> given = FindDirect(command.arguments.Document("recoveryToken"), "outcomeAt");
-  const std::string_view token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
+  std::optional<std::string_view> token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
-  // A replica set gets no recovery token from drivers. Another proxy may have committed, so they must not run it again.
-  if (token.empty() && !command.shared.topology.set_name().empty() &&
-      !command.shared.proxy.transactions->Find(*command.transaction_id).ok()) {
-    co_return rpc::WithReason(
-        FailedPrecondition(
-            "this proxy does not know the transaction, and cannot tell whether another one has committed it"),
-        v1::ErrorDetail::OUTCOME_FORGOTTEN);
-  }
-  TERRANE_CO_RETURN_IF_ERROR(co_await ListCreatedCollections(command));
-  const absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
+  // Drivers send none to a replica set.
+  if (token->empty() && !command.shared.topology.set_name().empty()) token.reset();
+  TERRANE_CO_RETURN_IF_ERROR(co_await PrepareCreations(command));
+  absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
     command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
   });
+  status = co_await EndCreations(command, std::move(status));
+  const v1::ErrorDetail::Reason reason = rpc::ReasonOf(status);
+  command.outcome_is_unknown =
+      reason == v1::ErrorDetail::OUTCOME_UNKNOWN || reason == v1::ErrorDetail::OUTCOME_FORGOTTEN;
   command.shared.cursors.KillOfTransaction(command.session);
   co_return status;
 }
@@ -70,10 +68,11 @@ Task AbortTransaction(Command& command) {
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
   const absl::Status listed = co_await ListCreatedCollections(command);
   listed.IgnoreError();  // then they are listed later
-  const absl::Status status = co_await CallbackOnLoop(
-      [&](frames::Done done) { command.shared.proxy.transactions->Abort(*command.transaction_id, std::move(done)); });
+  const absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
+    command.shared.proxy.transactions->Abort(command.call(), *command.transaction_id, std::move(done));
+  });
   command.shared.cursors.KillOfTransaction(command.session);
-  co_return WithCommittedCode(status);
+  co_return co_await EndCreations(command, WithCommittedCode(status));
 }
 
 }  // namespace terrane::mongo
