@@ -53,7 +53,7 @@ Command::Command(Shared* shared, Peer* peer, Request request)
       arguments(name, this->request.command) {}
 
 std::string_view Command::user() const {
-  const access::Account* const entered = refused_ != nullptr ? refused_.get() : access::AccountOf(*call_);
+  const access::Account* const entered = access::AccountOf(*call_);
   return entered == nullptr ? std::string_view() : entered->user.name();
 }
 
@@ -78,9 +78,18 @@ void Command::ReadSession() {
   if (transaction_number && (session.empty() || *transaction_number > kGreatestNumber)) {
     arguments.Fail(Error(Code::kInvalidOptions, "txnNumber needs an lsid, and is at most ", kGreatestNumber));
   }
+}
+
+absl::Status Command::UseSession() {
+  if (session.empty()) return absl::OkStatus();
   // A stranger must not fill the table.
-  if (!session.empty() && (call_->visit() != nullptr || !shared.proxy.guard->users().HasUsers()))
-    shared.sessions.Use(session, lsid, user(), transaction_number.has_value(), began);
+  if (call_->visit() != nullptr || !shared.proxy.guard->users().HasUsers())
+    shared.sessions.Use(session, arguments.Document("lsid"), user(), transaction_number || transaction_id, began);
+  if (transaction_id) return shared.sessions.Advance(session, {transaction_id->statement() >> kIndexBits}).status();
+  if (!transaction_number) return absl::OkStatus();
+  const Session::Arrival arrival{*transaction_number, peer.id, shared.proxy.routes->Get()->revision()};
+  TERRANE_ASSIGN_OR_RETURN(sent_after, shared.sessions.Advance(session, arrival));
+  return absl::OkStatus();
 }
 
 v1::WriteAuthor Command::Author() {
@@ -111,7 +120,6 @@ absl::Status Command::ReadTransaction() {
                  "a command in a transaction needs lsid, txnNumber and autocommit: false; the first one also "
                  "startTransaction: true");
   }
-  TERRANE_RETURN_IF_ERROR(shared.sessions.Advance(session, {*transaction_number}).status());
   transaction_id.emplace().set_session(session.data(), session.size());
   transaction_id->set_statement(((*transaction_number + 1) << kIndexBits) - 1);
   transaction_number.reset();
@@ -162,10 +170,6 @@ absl::Status Command::Enter(std::string_view known_name, const access::Need& nee
   entered_with_ = need.actions;
   absl::Status status = shared.proxy.guard->Enter(std::move(operation), need, &peer.origin, &*call_);
   if (status.ok()) NoteAccess(need);
-  // Sessions belong to their users. Without the user, the statement would miss its transaction, and the driver would run
-  // that again instead of reporting the refusal.
-  if (!status.ok() && arguments.Any("autocommit"))
-    refused_ = shared.proxy.guard->users().Identify(&peer.origin).value_or(access::SharedAccount());
   return status;
 }
 
@@ -304,6 +308,24 @@ void Command::Cancel() {
     results->Abandon(absl::CancelledError("the proxy is shutting down"));
 }
 
+ArrayBuilder Command::LabelsOf(const absl::Status& error) {
+  const Work its_work = work();
+  const bool is_overload = CodeOf(error) == Code::kOverloaded;
+  const bool is_retryable = IsRetryable(CodeOf(error));
+  ArrayBuilder fitting;
+  if (const std::string_view label = LabelOf(error, its_work); !label.empty()) fitting.Add(label);
+  if (awaits_changes && is_retryable) fitting.Add("ResumableChangeStreamError");
+  // Newer drivers then wait and repeat any command.
+  if (is_overload) fitting.Add("SystemOverloadedError").Add("RetryableError");
+  // An earlier attempt may have written. With this label, drivers report the error of that one.
+  if (!is_admitted && (is_overload || its_work == Work::kRetryableWrite || its_work == Work::kEndOfTransaction))
+    fitting.Add("NoWritesPerformed");
+  // Drivers add this one only for some codes.
+  if (outcome_is_unknown || (!is_admitted && is_retryable && name == "commitTransaction"))
+    fitting.Add("UnknownTransactionCommitResult");
+  return fitting;
+}
+
 std::string Command::Answer(absl::Status status) {
   // The proxy gives up a little before the deadline if another attempt would not fit.
   constexpr std::chrono::milliseconds kLastAttempt(250);
@@ -321,13 +343,7 @@ std::string Command::Answer(absl::Status status) {
     reply = Object("ok", 0.0);
     repeats = false;
     AppendError(WithChosenCode(status), collection, "", &reply);
-    const std::string_view label = LabelOf(status, work());
-    ArrayBuilder fitting;
-    if (!label.empty()) fitting.Add(label);
-    if (awaits_changes && IsRetryable(CodeOf(status))) fitting.Add("ResumableChangeStreamError");
-    // Newer drivers then wait and repeat any command.
-    if (CodeOf(status) == Code::kOverloaded) fitting.Add("SystemOverloadedError").Add("RetryableError");
-    if (!labels && fitting.size() > 0) labels = fitting.Finish();
+    if (ArrayBuilder fitting = LabelsOf(status); !labels && fitting.size() > 0) labels = fitting.Finish();
   }
   if (labels) reply.AppendArray("errorLabels", *labels);
   // A new client learns the time from its handshake.

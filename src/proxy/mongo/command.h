@@ -47,6 +47,8 @@ class Command {
   absl::Status End(absl::Status status);
   // Reads sessions, concerns and read preference into the fields below.
   absl::Status ReadCommonOptions();
+  // The first step that changes a session. Call it when nothing else can refuse the command.
+  absl::Status UseSession();
   // Whether the field is the command's name, or one that any command may have.
   bool IsCommonField(std::string_view field) const;
   // Sets `collection` from the command's value. Mistakes go to `arguments`.
@@ -155,6 +157,8 @@ class Command {
   Builder reply;                      // without `ok`
   std::string first_field;            // of the answer, before `reply`. A batch is kept apart, to be copied only once
   std::optional<std::string> labels;  // array for errorLabels; nullopt: those that fit the error
+  bool is_admitted = false;           // otherwise an error is a refusal, which has changed nothing
+  bool outcome_is_unknown = false;    // of the transaction that it was to commit
   bool tells_time = false;            // also without a session
   bool is_only_checked = false;       // by terraneCheck, so it is neither counted nor audited as an access
   bool close_connection = false;      // instead of an answer
@@ -167,11 +171,11 @@ class Command {
   void ReadSession();
   absl::Status ReadTransaction();
   void ReadTimes();
+  ArrayBuilder LabelsOf(const absl::Status& error);
 
   access::Actions entered_with_ = 0;
   mutable std::set<std::string> accessed_;
-  access::SharedAccount refused_;         // the user of a statement of a transaction that Enter has refused
-  std::optional<workload::Query> query_;  // set: the profiler may want the command
+  std::optional<workload::Query> query_;                           // set: the profiler may want the command
   std::optional<frames::Call> call_{std::in_place, std::nullopt};  // always set
 };
 

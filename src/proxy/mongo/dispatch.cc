@@ -3,10 +3,13 @@
 #include <algorithm>
 
 #include "cluster/access/needs.h"
+#include "common/limits/feature_level.h"
 #include "document/pipeline_target.h"
+#include "net/rpc/status.h"
 #include "proxy/mongo/command_table.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/monitoring/counting.h"
+#include "proxy/mongo/outages.h"
 #include "proxy/mongo/rights.h"
 #include "proxy/mongo/server/default_concerns.h"
 #include "proxy/mongo/server/refusals.h"
@@ -24,7 +27,7 @@ absl::Status AdmitAsStatement(const Command& command, const KnownCommand& known)
                is_on_config ? "on the database config " : "", "in a multi-document transaction.");
 }
 
-// It must have no effect for a command without a session; see AdmitForCheck.
+// A refusal changes nothing, so this only checks.
 absl::Status Admit(Command& command, const KnownCommand* known) {
   TERRANE_RETURN_IF_ERROR(command.request.problem);
   TERRANE_RETURN_IF_ERROR(command.ReadCommonOptions());
@@ -54,12 +57,8 @@ absl::Status Admit(Command& command, const KnownCommand* known) {
                  "readConcern level snapshot is for transactions, find, aggregate and distinct, not for ",
                  command.name);
   }
-  if (!command.transaction_number) return absl::OkStatus();
-  if ((known->traits & kRetryable) == 0)
+  if (command.transaction_number && (known->traits & kRetryable) == 0)
     return Error(Code::kInvalidOptions, "txnNumber is for retryable writes, not for ", command.name);
-  const Session::Arrival arrival{*command.transaction_number, command.peer.id,
-                                 command.shared.proxy.routes->Get()->revision()};
-  TERRANE_ASSIGN_OR_RETURN(command.sent_after, command.shared.sessions.Advance(command.session, arrival));
   return absl::OkStatus();
 }
 
@@ -74,9 +73,8 @@ Task RunAdmitted(Command& command, const KnownCommand* known) {
   return HasVariables(command) ? RunWithVariables(command, *known) : known->run(command);
 }
 
-// A refused statement ends its transaction like any other that fails.
-Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status admitted) {
-  const std::function<Task()> statement = [&] { return admitted.ok() ? RunAdmitted(command, known) : Ended(admitted); };
+Task RunAsStatement(Command& command, const KnownCommand* known, absl::Status mistake) {
+  const std::function<Task()> statement = [&] { return mistake.ok() ? RunAdmitted(command, known) : Ended(mistake); };
   co_return co_await RunInTransaction(command, statement);
 }
 
@@ -92,34 +90,53 @@ bool CommandChangesData(Command& command, const KnownCommand& known) {
 
 bool DriversRepeat(Command& command, const KnownCommand& known) {
   if (command.awaits_changes) return command.shared.cursors.IsChangeStream(command.value.AsInt64());
-  // In a replica set, drivers send no recovery token. So another proxy could not find the outcome of a commit.
-  if (command.work() == Work::kEndOfTransaction) return command.shared.topology.set_name().empty();
+  // In a replica set, drivers send no recovery token, which another proxy needs below that level.
+  if (command.work() == Work::kEndOfTransaction) {
+    return command.shared.topology.set_name().empty() ||
+           command.shared.proxy.routes->Get()->feature_level() >= kVersion03Level;
+  }
   if (command.work() != Work::kOther) return true;
   if (known.run != Aggregate) return known.run == Find || known.run == Count || known.run == Distinct;
   return !CommandChangesData(command, known);
 }
 
+// As in MongoDB, a blocked statement counts as one that has failed. A write may meet its block only while it runs.
+void EndTransactionOf(Command& command) {
+  if (command.work() != Work::kStatementOfTransaction) return;
+  const absl::StatusOr<access::SharedAccount> account =
+      command.shared.proxy.guard->users().Identify(&command.peer.origin);
+  if (!account.ok()) return;
+  const absl::StatusOr<std::string> session = SessionOf(command.arguments.Document("lsid"), (*account)->user.name());
+  if (session.ok()) command.shared.proxy.transactions->EndSessions(*session);
+}
+
 // `waited`: how its wait for the lock on writes has ended.
 Task EnterAndRun(Command& command, const KnownCommand* known, const std::optional<access::Need>& need,
                  const v1::RequestSettings& settings, const absl::Status& waited) {
-  absl::Status admitted;
   if (need) {
     // A command with a problem may not be valid BSON. One that waits for changes is neither slow nor a sign of overload.
     const bool limited =
         known != nullptr && known->right.limited && command.request.problem.ok() && !command.awaits_changes;
     command.repeatable = known != nullptr && command.request.problem.ok() && DriversRepeat(command, *known);
-    admitted =
+    absl::Status entered =
         command.Enter(known == nullptr ? "unknown" : known->name, *need, limited, limited && known->right.writes);
-    if (absl::IsUnauthenticated(admitted)) return Ended(std::move(admitted));
+    if (absl::IsFailedPrecondition(entered) && rpc::ReasonOf(entered) == v1::ErrorDetail::QUERY_BLOCKED)
+      EndTransactionOf(command);
+    if (!entered.ok()) return Ended(std::move(entered));
   }
-  admitted.Update(Admit(command, known));
-  admitted.Update(waited);
-  if (command.transaction_id && command.work() == Work::kStatementOfTransaction)
-    return RunAsStatement(command, known, std::move(admitted));
-  if (!admitted.ok()) return Ended(std::move(admitted));
+  absl::Status mistake = Admit(command, known);
+  const bool is_statement = command.transaction_id && command.work() == Work::kStatementOfTransaction;
+  // In version 0.1, a statement with a mistake ends its transaction, like one that fails.
+  if (!mistake.ok() && (!is_statement || command.FollowsMongoDb())) return Ended(std::move(mistake));
+  if (mistake.ok() && !waited.ok()) return Ended(waited);
+  if (absl::Status too_old = command.UseSession(); !too_old.ok()) return Ended(std::move(too_old));
+  command.is_admitted = true;
+  if (is_statement) return RunAsStatement(command, known, std::move(mistake));
   if (command.snapshot_time)
     command.Join(command.shared.proxy.transactions->Unlisted({.time = *command.snapshot_time, .only_reads = true}));
-  ApplyDefaultConcerns(settings, CommandChangesData(command, *known), command);
+  const bool changes_data = CommandChangesData(command, *known);
+  ApplyDefaultConcerns(settings, changes_data, command);
+  if (!changes_data) PrepareForOutages(command);
   if (HasStrictWriteConcern(command))
     return RunWithWriteConcern(command, [&command, known] { return RunAdmitted(command, known); });
   return RunAdmitted(command, known);
@@ -134,7 +151,7 @@ Task RunAfterUnlock(Command& command, const KnownCommand* known, std::optional<a
 Task RunUnlessLocked(Command& command, const KnownCommand* known, const std::optional<access::Need>& need) {
   const auto routes = command.shared.proxy.routes->Get();
   const v1::RequestSettings& settings = routes->request_settings();
-  if (!settings.write_locks().empty() && known != nullptr && command.request.problem.ok() &&
+  if (WritesAreLocked(command.shared, settings) && known != nullptr && command.request.problem.ok() &&
       CommandChangesData(command, *known))
     return RunAfterUnlock(command, known, need);
   return EnterAndRun(command, known, need, settings, absl::OkStatus());

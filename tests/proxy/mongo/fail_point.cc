@@ -78,6 +78,7 @@ Task FailPoint::Run(Command& command) {
   if (command.close_connection) co_return absl::OkStatus();
   if (data.Any("errorLabels")) command.labels = data.Array("errorLabels");
   if (const auto code = data.Count("errorCode")) {
+    command.is_admitted = true;  // mongos adds no labels of a refusal here
     if (!command.labels && IsTransientAtMongos(*code, command.work()))
       command.labels = ArrayBuilder().Add("TransientTransactionError").Finish();
     co_return Error(static_cast<Code>(*code), "Failing command via 'failCommand' failpoint");
