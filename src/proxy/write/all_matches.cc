@@ -7,6 +7,7 @@
 
 #include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
+#include "proxy/write/earlier_attempts.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
 #include "proxy/write/statement_token.h"
@@ -205,6 +206,16 @@ class Sweep {
   std::atomic<bool> has_failed_ = false;
 };
 
+// For a statement that begins with its first range. It may have run before a resharding.
+Task<> CountEarlierDeletions(const WriteContext& context, const Write& write, StatementProgress* progress) {
+  if (write.statement.kind() != v1::WriteStatement::DELETE || context.in_transaction() || context.session.empty())
+    co_return absl::OkStatus();
+  const v1::RetryId id = context.RetryOf(write.statement);
+  TERRANE_CO_ASSIGN_OR_RETURN(const int64_t deleted, co_await DeletedBeforeResharding(context, id));
+  progress->counts.set_deleted(deleted);
+  co_return absl::OkStatus();
+}
+
 }  // namespace
 
 Task<WriteOutcome> ChangeAllMatches(const WriteContext& context, const Write& write) {
@@ -212,7 +223,8 @@ Task<WriteOutcome> ChangeAllMatches(const WriteContext& context, const Write& wr
   StatementProgress progress;
   progress.left = PiecesOf(write.plan);
   WriteOutcome outcome;
-  outcome.status = co_await sweep.Run(&progress);
+  outcome.status = co_await CountEarlierDeletions(context, write, &progress);
+  if (outcome.status.ok()) outcome.status = co_await sweep.Run(&progress);
   outcome.counts = std::move(progress.counts);
   outcome.has_begun = sweep.has_begun();
   co_return outcome;
@@ -235,6 +247,9 @@ Task<WriteOutcome> ChangeSomeMatches(WriteContext context, Write write, const Wr
   write.statement.set_number(progress->retry.statement());
   write.statement.set_now_ms(progress->now_ms);
 
+  if (step.resume_token.empty() || IsTokenOf(step.resume_token, collection.replaces))
+    outcome.status = co_await CountEarlierDeletions(context, write, &*progress);
+  if (!outcome.status.ok()) co_return outcome;
   Sweep sweep(context, write, answer_by);
   outcome.status = co_await sweep.Run(&*progress);
   // In a transaction, the next step would meet only an aborted one.
