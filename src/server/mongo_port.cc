@@ -4,6 +4,7 @@
 
 #include "common/runtime/logging.h"
 #include "common/runtime/version.h"
+#include "proxy/mongo/shared.h"
 
 namespace terrane::server {
 
@@ -47,6 +48,10 @@ absl::Status MongoPort::Listen(const CommonSettings& common) {
   usual_is_taken_ = true;
   LogWarn("mongo", "serves no MongoDB drivers; --mongo-listen names another address", {{"status", gateway.status()}});
   return absl::OkStatus();
+}
+
+void MongoPort::LetFilesRestBy(std::function<absl::Status(MonotonicTime)> rest) {
+  if (gateway_ != nullptr) gateway_->shared().let_files_rest = std::move(rest);
 }
 
 RunningServer MongoPort::Serve(proxy::ProxyServer* proxy, RunningServer server) {

@@ -1,6 +1,7 @@
 // The setting mongo-listen, and the gateway that it starts beside a proxy.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -22,6 +23,8 @@ class MongoPort {
   // Takes the port before the server starts, so that a wrong setting leaves no traces. If the usual address is in use, the
   // server starts without a gateway.
   absl::Status Listen(const CommonSettings& common);
+  // Sets mongo::Shared::let_files_rest. Call it between Listen and Serve.
+  void LetFilesRestBy(std::function<absl::Status(MonotonicTime)> rest);
   // Serves drivers until `server` is stopped, and adds a line to its greeting, if it has one.
   RunningServer Serve(proxy::ProxyServer* proxy, RunningServer server);
 

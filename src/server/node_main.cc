@@ -9,6 +9,7 @@
 #include "server/node/node.h"
 #include "server/proxy_limits.h"
 #include "server/request_memory.h"
+#include "server/resting_files.h"
 #include "server/server_main.h"
 #include "server/shard_limits.h"
 #include "server/start_again.h"
@@ -91,6 +92,7 @@ int main(int argc, char** argv) {
         !std::filesystem::exists(node_file) && !std::filesystem::exists(node_file.parent_path() / "cluster");
     return is_new && options.join.empty() ? check_protected() : absl::OkStatus();
   };
+  std::optional<server::RestingFiles> resting;
   const auto start = [&]() -> absl::StatusOr<server::RunningServer> {
     TERRANE_RETURN_IF_ERROR(server::CheckTimeouts(timeouts));
     if (!options.advertise.empty()) TERRANE_RETURN_IF_ERROR(server::CheckEndpoints("--advertise", {options.advertise}));
@@ -129,7 +131,23 @@ int main(int argc, char** argv) {
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
     const std::string advertised = options.advertise;
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<node::Node> node, node::Node::Start(std::move(options)));
-    server::RunningServer running{node->address(), [node] { node->Stop(); }, node->Greeting()};
+    const proxy::Entrance entrance = node->proxy()->entrance();
+    resting.emplace(server::RestingFiles::Options{
+        .proxy = entrance,
+        .directory = common.directory,
+        .is_locked = [entrance] { return !entrance.routes->Get()->request_settings().write_locks().empty(); },
+        .stores = [node](const std::function<void()>& wait) { return node->WhileFilesRest(wait); }});
+    mongo.LetFilesRestBy([&resting](MonotonicTime limit) {
+      // Copies of several directories would show different moments of the metadata and the shards.
+      return resting->IsWholeCluster() ? resting->Begin(limit)
+                                       : FailedPrecondition("other processes still change theirs");
+    });
+    const auto stop = [node, &resting] {
+      resting.reset();
+      node->Stop();
+    };
+    server::RunningServer running{node->address(), stop, node->Greeting()};
+    running.before_stop.emplace_back([&resting](MonotonicTime) { resting->Stop(); });
     running.advertised = advertised;
     running.readiness.emplace_back([node] { return node->Ready(); });
     running.before_stop.emplace_back([node](MonotonicTime) { node->HandOn(); });

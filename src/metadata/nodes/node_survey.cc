@@ -124,7 +124,8 @@ class NodeSurveyor {
       member.caught_up = status.match() > 0 && status.match() + kEntriesBehind >= end_of_log &&
                          !status.fetching_checkpoint() && status.held_up().empty();
       const int64_t disk_delay_ms = std::max(status.condition().sync_ms(), status.condition().store_wait_ms() / 2);
-      member.slow_disk = disk_delay_ms >= replication::Timeouts().slow_disk.count();
+      member.slow_disk = disk_delay_ms >= replication::Timeouts().slow_disk.count() ||
+                         (status.condition().is_locked() && !status.condition().holds_writes());
       const auto index = indexes_.find(NodeOf(state_, group.shard, status.replica_id(), status.endpoint()));
       if (index == indexes_.end()) continue;
       member.node = index->second;

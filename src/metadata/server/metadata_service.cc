@@ -3,6 +3,7 @@
 #include <deque>
 #include <set>
 
+#include "absl/strings/str_split.h"
 #include "common/base/endpoint.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
@@ -140,6 +141,16 @@ std::string ReachablePeer(const Node& leader, const std::string& peer) {
     if (member.leads && !member.address.starts_with("unix:")) return "ip:" + member.address;
   }
   return peer;
+}
+
+v1::FsyncLocks LocksForShards(const State& state) {
+  v1::FsyncLocks locks;
+  locks.set_revision(state.revision().value());
+  const std::vector<std::string> words = absl::StrSplit(state.Setting(kWriteLocksSetting), ' ', absl::SkipEmpty());
+  for (const std::string& word : words) {
+    if (!word.starts_with(kWaitingLockPrefix)) locks.add_ids(word);
+  }
+  return locks;
 }
 
 }  // namespace
@@ -398,6 +409,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         response->set_dead_below(state.dead_below());
         response->set_feature_level(state.feature_level());
         response->set_writes_are_locked(!state.Setting(kWriteLocksSetting).empty());
+        if (state.feature_level() >= kVersion03Level) *response->mutable_fsync_locks() = LocksForShards(state);
       });
       for (replication::MemberStatus& member : node_.Members()) response->add_metadata(std::move(member.address));
       return absl::OkStatus();

@@ -9,6 +9,7 @@
 #include "common/base/disk.h"
 #include "common/base/status.h"
 #include "common/limits/fold_limits.h"
+#include "common/runtime/files_at_rest.h"
 #include "common/runtime/logging.h"
 #include "migration/ownership/convert.h"
 #include "migration/transfer/background.h"
@@ -232,6 +233,7 @@ absl::StatusOr<v1::HoldSegmentResponse> SegmentFiles::Hold(const v1::HoldSegment
         v1::ErrorDetail::STALE_ATTEMPT);
   }
   if (!options_.peers) return FailedPrecondition("this shard has one replica");
+  if (FilesAreAtRest()) return Unavailable("this replica is locked by db.fsyncLock()");
   const PeerReplica from{.replica = ReplicaId(0), .endpoint = request.from()};
   v1::HoldSegmentResponse response;
   int64_t fetched = 0;

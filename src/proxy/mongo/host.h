@@ -1,11 +1,12 @@
 // What the commands need of a program that stands in for mongod.
 #pragma once
 
+#include <atomic>
+#include <cstdint>
 #include <string>
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/base/clock.h"
 
 namespace terrane::mongo {
 
@@ -24,9 +25,14 @@ class Host {
   virtual bool IsInitiated() const = 0;
   // Forms the replica set; without members, of this process alone. Blocks. Errors have MongoDB's codes.
   virtual absl::Status Initiate(const std::vector<SetMember>& members) = 0;
-  // Call it when writes are locked. Returns when the files of the program can be copied, which lasts until the last lock is
-  // lifted. Blocks. kDeadlineExceeded: a move or an index build still runs at `limit`.
-  virtual absl::Status LetFilesRest(MonotonicTime limit) = 0;
+  // Blocks until what Shared::let_files_rest has begun has ended, unless there are locks.
+  virtual void AwaitEndOfRest() = 0;
+
+  // The locks of db.fsyncLock(). They hold only this member, and end with its process.
+  std::atomic<int64_t>& locks() { return locks_; }
+
+ private:
+  std::atomic<int64_t> locks_{0};
 };
 
 }  // namespace terrane::mongo

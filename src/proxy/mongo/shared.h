@@ -54,8 +54,11 @@ struct Peer {
 struct Shared {
   proxy::Entrance proxy;
   Host* host = nullptr;  // null: the program is not terrane-mongod
-  std::string address;   // on which the gateway listens
-  std::string version;   // this one and the next: of Terrane
+  // Call it when writes are locked. Returns when the files of this process can be copied, which lasts until the last lock is
+  // lifted. Blocks. kDeadlineExceeded: a move or an index build still runs at the limit. Null in a process without data.
+  std::function<absl::Status(MonotonicTime limit)> let_files_rest;
+  std::string address;  // on which the gateway listens
+  std::string version;  // this one and the next: of Terrane
   std::string commit;
   std::function<Task(Command&)> run;
   bool has_fail_points = false;  // `run` is that of a test

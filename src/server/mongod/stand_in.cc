@@ -12,6 +12,7 @@
 #include "proxy/mongo/monitoring/parameters.h"
 #include "server/advertise.h"
 #include "server/mongod/json_log.h"
+#include "server/mongod/member_lock.h"
 #include "server/mongod/newest_routes.h"
 #include "server/node/identify.h"
 #include "server/start_again.h"
@@ -76,7 +77,7 @@ absl::Status StandIn::Start() {
   PrepareForFsyncLock();
   const bool is_alone = membership.members.find(',') == std::string::npos && membership.founder.empty() &&
                         !node::HasHadOtherNodes(dbpath);
-  if (has_run && is_alone) TERRANE_RETURN_IF_ERROR(resting_->LiftLocksOfEarlierRun());
+  if (has_run && is_alone) TERRANE_RETURN_IF_ERROR(LiftLocksOfCluster(node_->proxy()->entrance()));
   TERRANE_RETURN_IF_ERROR(StartGateway(membership));
   return WriteFileAtomically(dbpath / "mongo-endpoint", gateway_->address() + "\n");
 }
@@ -147,7 +148,18 @@ void StandIn::PrepareForFsyncLock() {
     const absl::Status first = node_->WhileFilesRest([&] { second = second_shard_->WhileFilesRest(wait); });
     return first.ok() ? second : first;
   };
-  resting_.emplace(node_->proxy()->entrance(), mover, stores);
+  const proxy::Entrance proxy = node_->proxy()->entrance();
+  resting_.emplace(RestingFiles::Options{.proxy = proxy,
+                                         .directory = settings_.node.directory,
+                                         .is_locked = [this] { return locks() > 0; },
+                                         .stores = stores,
+                                         .mover = mover,
+                                         .on_look =
+                                             [this](bool rests) {
+                                               LockOfThisMember() =
+                                                   rests ? LockByRole(gateway_->shared().topology) : MemberLock::kNone;
+                                             },
+                                         .before_copy = [this, proxy] { AwaitLeadersObey(proxy, node_->address()); }});
 }
 
 absl::Status StandIn::StartGateway(const Membership& membership) {
@@ -159,6 +171,7 @@ absl::Status StandIn::StartGateway(const Membership& membership) {
   options.host = this;
   TERRANE_ASSIGN_OR_RETURN(gateway_, mongo::Gateway::OnPort(options, std::exchange(port_, {})));
   mongo::Shared& shared = gateway_->shared();
+  shared.let_files_rest = [this](MonotonicTime limit) { return resting_->Begin(limit); };
   shared.profiler.SetUsualLevel(settings_.profile_level);
   shared.profiler.SetSampleRate(settings_.sample_rate);
   if (!options.replica_set.empty()) set_.emplace(&settings_, membership, node_.get(), &shared);

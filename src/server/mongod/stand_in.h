@@ -8,8 +8,8 @@
 #include "proxy/mongo/host.h"
 #include "server/mongod/chunk_mover.h"
 #include "server/mongod/replica_set.h"
-#include "server/mongod/resting_files.h"
 #include "server/mongod/settings.h"
+#include "server/resting_files.h"
 
 namespace terrane::server::mongod {
 
@@ -33,7 +33,7 @@ class StandIn final : public mongo::Host {
   std::string ParsedOptions() const override { return settings_.parsed; }
   bool IsInitiated() const override { return set_ && set_->IsInitiated(); }
   absl::Status Initiate(const std::vector<mongo::SetMember>& members) override { return set_->Initiate(members); }
-  absl::Status LetFilesRest(MonotonicTime limit) override { return resting_->Begin(limit); }
+  void AwaitEndOfRest() override { resting_->AwaitEnd(); }
 
  private:
   absl::Status StartNode(const Membership& membership);

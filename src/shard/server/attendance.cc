@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <thread>
 #include <utility>
 
 #include "common/base/hybrid_clock.h"
@@ -151,6 +152,7 @@ void Attendance::Beat() {
   request.set_shard(core_->shard);
   request.set_leader_endpoint(options_.endpoint);
   *request.mutable_statistics() = statistics_->Collect();
+  *request.mutable_statistics()->mutable_fsync_locks() = core_->applier->fsync_locks().Get().ids();
   if (const replication::ReplicatedLog* log = core_->proposer->log()) {
     const Membership membership = MembersOf(*log);
     request.set_configuration(membership.position.value());
@@ -189,6 +191,21 @@ void Attendance::Beat() {
   ForgetMoves(MigrationId(answer->dead_below()));
   RaiseLevel(answer->feature_level());
   if (answer->metadata_size() > 0) options_.on_metadata({answer->metadata().begin(), answer->metadata().end()});
+  FollowLocks(answer->fsync_locks());
+}
+
+void Attendance::FollowLocks(const v1::FsyncLocks& locks) {
+  constexpr std::chrono::milliseconds kBetweenBeatsUnderLock(200);  // so that writes go on soon after the unlock
+  const v1::FsyncLocks known = core_->applier->fsync_locks().Get();
+  if (locks.revision() > known.revision() && !std::ranges::equal(locks.ids(), known.ids())) {
+    v1::ShardEntry entry;
+    *entry.mutable_fsync_locks() = locks;
+    // If the entry is not applied, the next heartbeat proposes it again.
+    if (core_->proposer->ProposeAndWait(std::move(entry), kTimeout).ok()) loop_->Poke();
+  } else if (!known.ids().empty()) {
+    std::this_thread::sleep_for(kBetweenBeatsUnderLock);
+    loop_->Poke();
+  }
 }
 
 void Attendance::RaiseLevel(uint32_t level) {

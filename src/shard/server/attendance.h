@@ -85,6 +85,8 @@ class Attendance {
   void ForgetMoves(MigrationId below);
   // The cluster was raised to this feature level. Raises the shard's log too, once all replicas know the level.
   void RaiseLevel(uint32_t level);
+  // Logs the locks of db.fsyncLock(), if they have changed. The next heartbeat confirms them.
+  void FollowLocks(const terrane::v1::FsyncLocks& locks);
   terrane::v1::ShardReplica* AddMember(const replication::MemberStatus& member,
                                        google::protobuf::RepeatedPtrField<terrane::v1::ShardReplica>* to) const;
 

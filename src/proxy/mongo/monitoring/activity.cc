@@ -206,11 +206,11 @@ Documents ActivityIn(Shared& shared, const v1::ProxyQuestion::Activity& asked, v
   return documents;
 }
 
-Task ListActivity(Command& command, Documents* documents) {
+Task ListActivity(Command& command, Documents* documents, bool all_proxies) {
   v1::ProxyQuestion question;
   v1::ProxyAnswers answers;
   question.mutable_activity()->set_command_bytes(kLongCommandBytes);
-  TERRANE_CO_RETURN_IF_ERROR(co_await AskProxies(command, question, /*all_proxies=*/true, &answers));
+  TERRANE_CO_RETURN_IF_ERROR(co_await AskProxies(command, question, all_proxies, &answers));
   const std::vector<std::string> incomplete = IncompleteProxies(answers);
   if (!incomplete.empty()) co_return Unavailable("a proxy has not listed its requests: ", incomplete.front());
   *documents = ActivityIn(command.shared, question.activity(), &answers);

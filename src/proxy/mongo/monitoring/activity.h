@@ -6,8 +6,9 @@
 
 namespace terrane::mongo {
 
-// The running requests of all users at all proxies. It checks no rights. kUnavailable: a proxy does not answer.
-Task ListActivity(Command& command, Documents* documents);
+// The running requests of all users at all proxies, or only at this one. It checks no rights. kUnavailable: a proxy does not
+// answer.
+Task ListActivity(Command& command, Documents* documents, bool all_proxies = true);
 // Moves the documents out of the answers, and adds those for the requests that have come by gRPC.
 Documents ActivityIn(Shared& shared, const v1::ProxyQuestion::Activity& asked, v1::ProxyAnswers* answers);
 

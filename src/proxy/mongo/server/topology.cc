@@ -1,5 +1,7 @@
 #include "proxy/mongo/server/topology.h"
 
+#include "common/runtime/files_at_rest.h"
+
 namespace terrane::mongo {
 
 void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address,
@@ -36,7 +38,7 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
   while (true) {
     {
       const MutexLock lock(mutex_);
-      request.set_declines(Clock::System()->Now() < declines_until_);
+      request.set_declines(Clock::System()->Now() < declines_until_ || LockOfThisMember() == MemberLock::kOfSecondary);
     }
     v1::ReplicaSetView view;
     const absl::Status status =

@@ -5,6 +5,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "common/base/random.h"
+#include "common/limits/feature_level.h"
 #include "common/limits/request_settings.h"
 #include "document/pipeline_target.h"
 #include "proxy/mongo/admin.h"
@@ -54,11 +55,10 @@ bool IsRunningWrite(const std::string& operation) {
 }
 
 // The question reaches each proxy after the lock. So one that answers begins no further write.
-Task AwaitRunningWrites(Command& command, MonotonicTime limit) {
-  TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
+Task AwaitRunningWrites(Command& command, MonotonicTime limit, bool at_all_proxies) {
   while (true) {
     Documents running;
-    TERRANE_CO_RETURN_IF_ERROR(co_await ListActivity(command, &running));
+    TERRANE_CO_RETURN_IF_ERROR(co_await ListActivity(command, &running, at_all_proxies));
     if (std::ranges::none_of(running, IsRunningWrite)) co_return absl::OkStatus();
     const absl::Status paused = co_await command.PauseBeforeAskingAgain();
     if (!paused.ok() || Clock::System()->Now() >= limit)
@@ -66,49 +66,112 @@ Task AwaitRunningWrites(Command& command, MonotonicTime limit) {
   }
 }
 
-Task LockWrites(Command& command, MonotonicTime limit) {
+Task LetFilesRest(Command& command, MonotonicTime limit) {
+  if (!command.shared.let_files_rest) co_return FailedPrecondition("shards still compact their files");
+  const std::function<absl::Status()> rest = [&] { return command.shared.let_files_rest(limit); };
+  co_return co_await command.OnWorker(rest);
+}
+
+// A proxy that is cut off from the metadata service has not heard of the lock. So it holds only when it is in the log of each
+// shard, which the heartbeats of the shards bring about and confirm.
+Task AwaitShardsLock(Command& command, std::string lock, MonotonicTime limit) {
+  const auto takes_writes = [&lock](const v1::Shard& shard) {
+    return shard.statistics().chunks() > 0 && std::ranges::count(shard.statistics().fsync_locks(), lock) == 0;
+  };
+  v1::StatusRequest request;
+  while (true) {
+    v1::StatusResponse cluster;
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdminAsProxy(command, request, &cluster));
+    const auto open = std::ranges::find_if(cluster.shards(), takes_writes);
+    if (open == cluster.shards().end()) co_return absl::OkStatus();
+    std::string locks;
+    TERRANE_CO_RETURN_IF_ERROR(co_await ReadWriteLocks(command, &locks));
+    if (locks.find(lock) == std::string::npos) co_return absl::OkStatus();  // another client has lifted it already
+    const absl::Status paused = co_await command.PauseBeforeAskingAgain();
+    if (!paused.ok() || Clock::System()->Now() >= limit) {
+      co_return Error(Code::kExceededTimeLimit, "fsync has not locked, because shard ", open->name(),
+                      " has not confirmed the lock; see `terrane status`");
+    }
+  }
+}
+
+void AnswerLock(Command& command, std::string_view warning, int64_t count) {
+  command.reply.Append("info", StrCat("now locked against writes, use db.fsyncUnlock() to unlock", warning));
+  command.reply.Append("lockCount", count);
+}
+
+Task LockCluster(Command& command, MonotonicTime limit) {
   TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, "the lock of fsync"));
+  const bool shards_obey = command.shared.proxy.routes->Get()->feature_level() >= kVersion03Level;
   const std::string own = NewUniqueId();
+  const std::string waiting = shards_obey ? StrCat(kWaitingLockPrefix, own) : own;
   int64_t count = 0;
   const std::function<absl::Status(WriteLocks&)> add = [&](WriteLocks& locks) {
-    locks.push_back(own);
+    locks.push_back(waiting);
+    return absl::OkStatus();
+  };
+  const std::function<absl::Status(WriteLocks&)> give_to_shards = [&](WriteLocks& locks) {
+    std::ranges::replace(locks, waiting, own);
     return absl::OkStatus();
   };
   const std::function<absl::Status(WriteLocks&)> take_back = [&](WriteLocks& locks) {
+    std::erase(locks, waiting);
     std::erase(locks, own);
     return absl::OkStatus();
   };
   absl::Status status = co_await ChangeWriteLocks(command, add, &count);
-  if (status.ok()) status = co_await AwaitRunningWrites(command, limit);
-  Host* const host = command.shared.host;
-  const std::function<absl::Status()> rest = [&] {
-    const absl::Status rests = host->LetFilesRest(limit);
-    return absl::IsDeadlineExceeded(rests) ? WithCode(rests, Code::kExceededTimeLimit) : rests;
-  };
-  if (status.ok() && host != nullptr) status = co_await command.OnWorker(rest);
+  if (status.ok()) status = co_await RefreshRoutes(command);
+  if (status.ok()) status = co_await AwaitRunningWrites(command, limit, /*at_all_proxies=*/true);
+  if (status.ok() && shards_obey) status = co_await ChangeWriteLocks(command, give_to_shards, &count);
+  if (status.ok() && shards_obey) status = co_await AwaitShardsLock(command, own, limit);
   if (!status.ok()) {
     const absl::Status lifted = co_await ChangeWriteLocks(command, take_back, &count);
     co_return lifted.ok() ? status : Annotate(status, "writes may stay locked until db.fsyncUnlock()");
   }
-  constexpr char kOfCluster[] =
-      ". Shards still compact their files, so do not copy them; use mongodump or `terrane backup`";
-  command.reply.Append(
-      "info", StrCat("now locked against writes, use db.fsyncUnlock() to unlock", host != nullptr ? "" : kOfCluster));
-  command.reply.Append("lockCount", count);
+  // The lock is good for mongodump in any case.
+  const absl::Status rests = co_await LetFilesRest(command, limit);
+  AnswerLock(command,
+             rests.ok()
+                 ? ""
+                 : StrCat(". Do not copy the files, because ", MessageOf(rests), "; use mongodump or `terrane backup`"),
+             count);
+  co_return absl::OkStatus();
+}
+
+// Returns how many are left; nullopt if there was none.
+std::optional<int64_t> LiftLockOfMember(Host& host) {
+  int64_t locks = host.locks();
+  while (locks > 0 && !host.locks().compare_exchange_weak(locks, locks - 1)) {
+  }
+  return locks > 0 ? std::optional(locks - 1) : std::nullopt;
+}
+
+Task LockMember(Command& command, Host& host, MonotonicTime limit) {
+  const int64_t count = ++host.locks();
+  absl::Status status = co_await AwaitRunningWrites(command, limit, /*at_all_proxies=*/false);
+  if (status.ok()) status = co_await LetFilesRest(command, limit);
+  if (absl::IsDeadlineExceeded(status) && Clock::System()->Now() >= limit)
+    status = Error(Code::kExceededTimeLimit, "fsync has not locked, because ", MessageOf(status));
+  status.ok() ? AnswerLock(command, "", count) : void(LiftLockOfMember(host));
   co_return status;
 }
 
 }  // namespace
 
 bool WritesAreLocked(const Shared& shared) {
-  return !shared.proxy.routes->Get()->request_settings().write_locks().empty();
+  return WritesAreLocked(shared, shared.proxy.routes->Get()->request_settings());
+}
+
+bool WritesAreLocked(const Shared& shared, const v1::RequestSettings& settings) {
+  return !settings.write_locks().empty() || (shared.host != nullptr && shared.host->locks() > 0);
 }
 
 Task AwaitUnlock(Command& command) {
   command.only_reads = command.request.wants_answer;
   while (WritesAreLocked(command.shared)) {
     const absl::Status paused = co_await command.PauseBeforeAskingAgain();
-    if (!paused.ok()) co_return absl::Status(paused.code(), kWritesAreLocked);
+    if (!paused.ok())
+      co_return absl::Status(paused.code(), command.shared.host != nullptr ? kMemberIsLocked : kWritesAreLocked);
   }
   command.only_reads = false;
   co_return absl::OkStatus();
@@ -122,7 +185,9 @@ Task Fsync(Command& command) {
       std::min<int64_t>(arguments.Count("fsyncLockAcquisitionTimeoutMillis").value_or(kUsualPatienceMs), INT32_MAX));
   arguments.Ignore({"async"});
   TERRANE_CO_RETURN_IF_ERROR(arguments.Finish());
-  if (locks) co_return co_await LockWrites(command, command.began + patience);
+  Host* const host = command.shared.host;
+  if (locks && host != nullptr) co_return co_await LockMember(command, *host, command.began + patience);
+  if (locks) co_return co_await LockCluster(command, command.began + patience);
   // Each acknowledged write is on disk already. MongoDB too always names one file.
   command.reply.Append("numFiles", 1);
   co_return absl::OkStatus();
@@ -134,8 +199,19 @@ Task FsyncUnlock(Command& command) {
     locks.erase(locks.begin());
     return absl::OkStatus();
   };
-  int64_t count = 0;
-  TERRANE_CO_RETURN_IF_ERROR(co_await ChangeWriteLocks(command, lift, &count));
+  Host* const host = command.shared.host;
+  const std::function<absl::Status()> await_end = [host] {
+    host->AwaitEndOfRest();
+    return absl::OkStatus();
+  };
+  const std::optional<int64_t> of_member = host != nullptr ? LiftLockOfMember(*host) : std::nullopt;
+  int64_t count = of_member.value_or(0);
+  if (of_member) {
+    const absl::Status ended = co_await command.OnWorker(await_end);
+    ended.IgnoreError();  // the lock is lifted, and the rest ends by itself
+  } else {
+    TERRANE_CO_RETURN_IF_ERROR(co_await ChangeWriteLocks(command, lift, &count));
+  }
   command.reply.Append("info", "fsyncUnlock completed").Append("lockCount", count);
   co_return absl::OkStatus();
 }

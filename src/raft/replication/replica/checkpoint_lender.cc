@@ -5,6 +5,7 @@
 
 #include "common/base/disk.h"
 #include "common/base/status.h"
+#include "common/runtime/files_at_rest.h"
 
 namespace terrane::replication {
 namespace {
@@ -40,6 +41,7 @@ void CheckpointLender::Lend(ReplicaId by, Position at_least, const std::string& 
       if (!core_.HasState() || !health_.tolerated_damage().empty()) {
         refusal = DataLoss("this replica has no sound state");
       }
+      if (FilesAreAtRest()) refusal = Unavailable("this replica is locked by db.fsyncLock()");
       if (shared_.IsHaltedLocked()) refusal = Unavailable("this replica is stopping");
     }
     if (!refusal.ok()) return done(refusal);

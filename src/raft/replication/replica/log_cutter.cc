@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "common/runtime/files_at_rest.h"
 #include "common/runtime/logging.h"
 #include "raft/replication/log_allowance.h"
 #include "raft/replication/replica/refusals.h"
@@ -49,7 +50,7 @@ CutWish LogCutter::UsualCutLocked() const {
 }
 
 bool LogCutter::FlushIsDueLocked() const {
-  if (cutting_ || !core_.HasState()) return false;
+  if (cutting_ || !core_.HasState() || FilesAreAtRest()) return false;
   // Otherwise each further crash would bring a longer replay.
   if (replay_end_ && core_.applied() >= *replay_end_) return true;
   if (writer_.file_bytes() < options_.keep_bytes) return false;
@@ -61,7 +62,7 @@ bool LogCutter::FlushIsDueLocked() const {
 }
 
 void LogCutter::MaintainLocked(MonotonicTime now) {
-  if (cutting_ || now < next_cut_ || writer_.file_bytes() < options_.keep_bytes) return;
+  if (cutting_ || now < next_cut_ || writer_.file_bytes() < options_.keep_bytes || FilesAreAtRest()) return;
   next_cut_ = now + kBetweenCuts;
   if (core_.applied() == core_.commit() && FlushIsDueLocked()) return apply_.PushTask([this] { FlushIfDue(); });
   CutLocked(UsualCutLocked(), nullptr);

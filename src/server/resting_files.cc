@@ -1,16 +1,15 @@
-#include "server/mongod/resting_files.h"
+#include "server/resting_files.h"
 
 #include <algorithm>
+#include <map>
 
 #include "common/base/status.h"
-#include "common/limits/request_settings.h"
 #include "common/runtime/files_at_rest.h"
 #include "common/runtime/logging.h"
 #include "metadata/state/resharding.h"
-#include "server/mongod/newest_routes.h"
 #include "terrane/v1/cluster.pb.h"
 
-namespace terrane::server::mongod {
+namespace terrane::server {
 namespace {
 
 constexpr std::chrono::milliseconds kBetweenLooksAtLock(20);
@@ -36,6 +35,27 @@ absl::StatusOr<std::string> WhatChangesFiles(const proxy::Entrance& proxy) {
   return "";
 }
 
+std::map<std::filesystem::path, std::filesystem::file_time_type> TimesOfFiles(const std::filesystem::path& directory) {
+  std::map<std::filesystem::path, std::filesystem::file_time_type> times;
+  std::error_code error;
+  std::error_code gone;
+  for (std::filesystem::recursive_directory_iterator file(directory, error), end; file != end; file.increment(error))
+    times[file->path()] = file->last_write_time(gone);
+  return times;
+}
+
+// The logs may still write what they have taken before the rest. Later entries do a copy no harm, so this gives up soon.
+void AwaitStillFiles(const std::filesystem::path& directory) {
+  constexpr std::chrono::milliseconds kStill(200);
+  constexpr int kMostLooksAtFiles = 15;
+  auto times = TimesOfFiles(directory);
+  for (int look = 0; look < kMostLooksAtFiles; ++look) {
+    std::this_thread::sleep_for(kStill);
+    const auto before = std::exchange(times, TimesOfFiles(directory));
+    if (times == before) return;
+  }
+}
+
 }  // namespace
 
 RestingFiles::~RestingFiles() {
@@ -49,8 +69,10 @@ void RestingFiles::Stop() {
   changed_.notify_all();
 }
 
-bool RestingFiles::IsLocked() const {
-  return !proxy_.routes->Get()->request_settings().write_locks().empty();
+bool RestingFiles::IsWholeCluster() const {
+  v1::StatusResponse cluster;
+  return AskAdmin(options_.proxy, v1::StatusRequest(), &cluster).ok() && cluster.nodes_size() == 1 &&
+         cluster.shards_size() == 1 && cluster.shards(0).replicas_size() == 1;
 }
 
 absl::Status RestingFiles::Begin(MonotonicTime limit) {
@@ -69,50 +91,60 @@ absl::Status RestingFiles::Begin(MonotonicTime limit) {
     changed_.notify_all();
   });
   changed_.wait(lock, [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return outcome_.has_value(); });
-  return outcome_.value_or(absl::OkStatus());
+  TERRANE_RETURN_IF_ERROR(outcome_.value_or(absl::OkStatus()));
+  lock.unlock();
+  if (options_.before_copy) options_.before_copy();
+  AwaitStillFiles(options_.directory);
+  return absl::OkStatus();
+}
+
+void RestingFiles::AwaitEnd() {
+  MutexLock lock(mutex_);
+  changed_.notify_all();
+  while (rests_ && !options_.is_locked()) changed_.wait_for(lock, kBetweenLooksAtLock);
 }
 
 absl::Status RestingFiles::Run(MonotonicTime limit) {
   absl::Status status;
-  TERRANE_RETURN_IF_ERROR(mover_([&] {
+  const auto rest = [&] {
     status = AwaitMovesAndBuilds(limit);
     FilesAreAtRest() = status.ok();
-    if (status.ok()) status = stores_([this] { AwaitUnlock(); });
+    if (status.ok()) status = options_.stores([this] { AwaitUnlock(); });
     FilesAreAtRest() = false;
-  }));
+  };
+  if (options_.mover) {
+    TERRANE_RETURN_IF_ERROR(options_.mover(rest));
+  } else {
+    rest();
+  }
   return status;
 }
 
 absl::Status RestingFiles::AwaitMovesAndBuilds(MonotonicTime limit) {
   while (true) {
-    TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, WhatChangesFiles(proxy_));
+    TERRANE_ASSIGN_OR_RETURN(const std::string obstacle, WhatChangesFiles(options_.proxy));
     if (obstacle.empty()) return absl::OkStatus();
     MutexLock lock(mutex_);
     if (changed_.wait_for(lock, kBetweenLooksAtLock,
                           [this]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return stops_; }) ||
         Clock::System()->Now() >= limit)
-      return absl::DeadlineExceededError("fsync has not locked, because " + obstacle);
+      return absl::DeadlineExceededError(obstacle);
   }
 }
 
 void RestingFiles::AwaitUnlock() {
+  const auto look = [this](bool rests) {
+    if (options_.on_look) options_.on_look(rests);
+  };
   MutexLock lock(mutex_);
+  look(true);
   rests_ = true;
   outcome_ = absl::OkStatus();
   changed_.notify_all();
-  // Any member may lift the lock, and so may `terrane settings`.
-  while (!stops_ && IsLocked()) changed_.wait_for(lock, kBetweenLooksAtLock);
+  for (; !stops_ && options_.is_locked(); changed_.wait_for(lock, kBetweenLooksAtLock)) look(true);
+  look(false);
   rests_ = false;
+  changed_.notify_all();
 }
 
-absl::Status RestingFiles::LiftLocksOfEarlierRun() {
-  TERRANE_RETURN_IF_ERROR(AwaitNewestRoutes(proxy_));
-  if (!IsLocked()) return absl::OkStatus();
-  v1::SetSettingRequest request;
-  request.set_name(kWriteLocksSetting);
-  v1::SetSettingResponse response;
-  TERRANE_RETURN_IF_ERROR(Annotate(AskAdmin(proxy_, request, &response), "cannot lift the lock of fsync"));
-  return AwaitNewestRoutes(proxy_);
-}
-
-}  // namespace terrane::server::mongod
+}  // namespace terrane::server
