@@ -16,8 +16,8 @@ namespace terrane::server {
 inline void DefineShardLimits(CommandLine* line, shard::ShardServerOptions* options) {
   line->AddBytes(
       "disk-reserve", &options->disk_reserve_bytes,
-      "Below this much free space a leader hands leadership on; if no replica has space, it refuses writes. 0: 2 % "
-      "of the disk, from 256MiB to 1GiB");
+      "Below this much free space a leader hands leadership on; if no majority has space, it refuses writes. 0: 2 % "
+      "of the disk, from 256MiB to 1GiB. A lower value than 256MiB is raised");
   line->AddBytes("keep-log-bytes", &options->keep_log_bytes,
                  "Disk space for log entries that another replica lacks; beyond it, that one needs a whole copy. 0: a "
                  "tenth of the disk");

@@ -1,12 +1,14 @@
 #include "storage/compaction.h"
 
 #include <algorithm>
+#include <filesystem>
 #include <map>
 #include <thread>
 
 #include "absl/strings/numbers.h"
 #include "common/base/status.h"
 #include "common/base/units.h"
+#include "storage/file_room.h"
 #include "storage/inspect.h"
 
 namespace terrane::storage {
@@ -15,9 +17,8 @@ namespace {
 using TableFile = rocksdb::SstFileMetaData;
 
 constexpr uint64_t kLeastGarbage = uint64_t{4} << 20;
-constexpr uint64_t kCompactedFileBytes = uint64_t{64} << 20;
 // A step cannot be interrupted.
-constexpr uint64_t kMostStepBytes = 8 * kCompactedFileBytes;
+constexpr uint64_t kMostStepBytes = uint64_t{512} << 20;
 // What a file needs for a record besides its key and value.
 constexpr uint64_t kRecordOverhead = 16;
 constexpr int kMostConflicts = 600;
@@ -51,6 +52,19 @@ uint64_t FileBytesOf(const Database& database) {
   return statistics.bytes_on_disk;
 }
 
+// The table files that the database does not use: the output of running compactions, and the input of earlier ones. RocksDB
+// keeps that input for a second while one of its own compactions waits for room.
+uint64_t PassingBytesOf(const Database& database) {
+  uint64_t bytes = 0;
+  std::error_code error;
+  for (std::filesystem::directory_iterator file(database.path(), error), end; file != end; file.increment(error)) {
+    std::error_code gone;
+    const uint64_t size = file->path().extension() == ".sst" ? file->file_size(gone) : 0;
+    if (!gone) bytes += size;
+  }
+  return bytes - std::min(bytes, FileBytesOf(database));
+}
+
 // Moves the files of a family down to the last level, where deletions meet what they delete.
 class FamilyCompaction {
  public:
@@ -59,17 +73,36 @@ class FamilyCompaction {
                    uint64_t most_output)
       : database_(*database), options_(*options), wish_(*wish), family_(family), most_output_(most_output) {}
 
+  // A level that has no room to move down may get it when the lower ones have moved.
   absl::Status Run() {
-    int conflicts = 0;
-    for (size_t level = 0; conflicts < kMostConflicts;) {
+    while (true) {
+      const int moves_before = moves_;
+      absl::Status no_room;
+      for (int level = 0; level + 1 < database_.db()->NumberLevels(database_.handle(family_)); ++level) {
+        const absl::Status status = EmptyLevel(static_cast<size_t>(level));
+        if (!absl::IsResourceExhausted(status)) TERRANE_RETURN_IF_ERROR(status);
+        no_room.Update(status);
+      }
+      if (no_room.ok()) return RewriteLastLevel(Tree().levels.back());
+      if (moves_ == moves_before) return no_room;
+    }
+  }
+
+ private:
+  rocksdb::ColumnFamilyMetaData Tree() const {
+    rocksdb::ColumnFamilyMetaData tree;
+    database_.db()->GetColumnFamilyMetaData(database_.handle(family_), &tree);
+    return tree;
+  }
+
+  absl::Status EmptyLevel(size_t level) {
+    for (int conflicts = 0; conflicts < kMostConflicts;) {
       if (wish_.cancelled && wish_.cancelled()) return absl::CancelledError("the compaction was interrupted");
       TERRANE_RETURN_IF_ERROR(database_.fatal().Refusal());
-      rocksdb::ColumnFamilyMetaData tree;
-      database_.db()->GetColumnFamilyMetaData(database_.handle(family_), &tree);
-      if (level + 1 >= tree.levels.size()) return RewriteLastLevel(tree.levels.back());
+      const rocksdb::ColumnFamilyMetaData tree = Tree();
       const std::vector<TableFile> upper = NextFiles(tree.levels[level]);
-      const absl::Status status = upper.empty() ? absl::OkStatus() : MoveDown(tree, level, upper);
-      level += upper.empty() ? 1 : 0;
+      if (upper.empty()) return absl::OkStatus();
+      const absl::Status status = MoveDown(tree, level, upper);
       conflicts = absl::IsAborted(status) ? conflicts + 1 : 0;
       if (conflicts == 0) TERRANE_RETURN_IF_ERROR(status);
       if (conflicts > 0) std::this_thread::sleep_for(kAfterConflict);
@@ -77,13 +110,22 @@ class FamilyCompaction {
     return Unavailable("other compactions keep the files of ", FamilyName(family_), " busy");
   }
 
- private:
-  // Newer data is left out, so that the work ends under any load. The files of level 0 overlap, and go together.
+  // Newer data is left out, so that the work ends under any load. The files of level 0 overlap, and go together. If they have
+  // no room, the oldest ones go first.
   std::vector<TableFile> NextFiles(const rocksdb::LevelMetaData& level) const {
     const auto old =
         std::ranges::find_if(level.files, [&](const TableFile& file) { return file.smallest_seqno <= began_; });
     if (old == level.files.end()) return {};
-    return level.level == 0 ? level.files : std::vector<TableFile>{*old};
+    if (level.level != 0) return {*old};
+    const uint64_t room = database_.compaction_room().Measure(database_.db()).value_or(0);
+    auto first = level.files.begin();  // the newest
+    for (uint64_t bytes = level.size; Needed(bytes) > room && std::next(first) != level.files.end(); ++first)
+      bytes -= first->size;
+    return {first, level.files.end()};
+  }
+
+  uint64_t Needed(uint64_t input_bytes) const {
+    return HasOlderSnapshot() ? input_bytes : std::min(input_bytes, most_output_);
   }
 
   absl::Status MoveDown(const rocksdb::ColumnFamilyMetaData& tree, size_t level, const std::vector<TableFile>& upper) {
@@ -97,12 +139,16 @@ class FamilyCompaction {
     for (const TableFile& file : tree.levels[target].files)
       lower_bytes += file.largestkey >= min && file.smallestkey <= max ? file.size : 0;
     const absl::Status room = CheckRoom(upper_bytes + lower_bytes);
+    if (absl::IsAborted(room)) return room;
     const bool is_too_large = absl::IsResourceExhausted(room) || lower_bytes > kMostStepBytes;
     // Smaller pieces overlap fewer files below.
     const bool is_new = std::exchange(last_cut_, {min, max}) != std::pair(min, max);
-    if (is_too_large && is_new && target > 1 && CheckRoom(upper_bytes).ok())
-      return Rewrite(upper, level == 0 ? target - 1 : level, upper_bytes / 8);
-    return room.ok() ? Rewrite(upper, target, kCompactedFileBytes) : room;
+    const bool cuts = is_too_large && is_new && target > 1 && CheckRoom(upper_bytes).ok();
+    if (!cuts) TERRANE_RETURN_IF_ERROR(room);
+    if (cuts) target = level == 0 ? target - 1 : level;
+    TERRANE_RETURN_IF_ERROR(Rewrite(upper, target, cuts ? upper_bytes / 8 : options_.table_file_bytes));
+    if (target > level) ++moves_;
+    return absl::OkStatus();
   }
 
   // A file of the last level has sequence numbers if a snapshot has kept old versions in it.
@@ -110,8 +156,8 @@ class FamilyCompaction {
     for (const TableFile& file : level.files) {
       if (wish_.cancelled && wish_.cancelled()) return absl::CancelledError("the compaction was interrupted");
       if (file.largest_seqno == 0 || file.smallest_seqno > began_ || HasOlderSnapshot()) continue;
-      TERRANE_RETURN_IF_ERROR(CheckRoom(file.size));
-      const absl::Status status = Rewrite({file}, static_cast<size_t>(level.level), kCompactedFileBytes);
+      absl::Status status = CheckRoom(file.size);
+      if (status.ok()) status = Rewrite({file}, static_cast<size_t>(level.level), options_.table_file_bytes);
       if (!absl::IsAborted(status)) TERRANE_RETURN_IF_ERROR(status);
     }
     return absl::OkStatus();
@@ -124,13 +170,14 @@ class FamilyCompaction {
   }
 
   absl::Status CheckRoom(uint64_t input_bytes) const {
-    const uint64_t needed = HasOlderSnapshot() ? input_bytes : std::min(input_bytes, most_output_);
+    const uint64_t needed = Needed(input_bytes);
     TERRANE_ASSIGN_OR_RETURN(const DiskUsage disk, AskDisk(options_));
     TERRANE_ASSIGN_OR_RETURN(const uint64_t room, database_.compaction_room().Measure(database_.db()));
     if (needed <= room) {
       database_.compaction_room().ExpectGarbage(input_bytes - needed);
       return database_.compaction_room().Measure(database_.db()).status();
     }
+    if (needed <= room + PassingBytesOf(database_)) return Aborted("other compactions need the free space");
     return MakeStatus(absl::StatusCode::kResourceExhausted, "a compaction needs up to ",
                       FormatBytes(static_cast<int64_t>(needed)), " while it runs, and the disk of ", disk.disk, " has ",
                       FormatBytes(static_cast<int64_t>(disk.free_bytes)), " free");
@@ -148,6 +195,8 @@ class FamilyCompaction {
         database_.db()->CompactFiles(options, database_.handle(family_), names, static_cast<int>(level));
     database_.compaction_room().ExpectGarbage(0);
     database_.compaction_room().Measure(database_.db()).IgnoreError();
+    const bool lacks_room = status.IsCompactionTooLarge() || FileRoom::HasRefused(status);
+    if (lacks_room && PassingBytesOf(database_) > 0) return Aborted(status.ToString());
     if (status.IsCompactionTooLarge()) return absl::ResourceExhaustedError("other compactions need the free space");
     if (status.IsAborted() || status.IsInvalidArgument()) return Aborted(status.ToString());
     return FromRocks(status, StrCat("compacting ", FamilyName(family_)));
@@ -160,6 +209,7 @@ class FamilyCompaction {
   const uint64_t most_output_;
   const uint64_t began_ = database_.db()->GetLatestSequenceNumber();
   std::pair<std::string, std::string> last_cut_;
+  int moves_ = 0;  // steps that have moved files to a lower level
 };
 
 }  // namespace

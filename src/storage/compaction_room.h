@@ -1,4 +1,4 @@
-// Keeps compactions from filling the disk, which would end the process. RocksDB puts off one that has no room.
+// Keeps compactions from filling the disk. RocksDB puts off one that has no room.
 #pragma once
 
 #include <rocksdb/db.h>

@@ -19,6 +19,7 @@
 #include "storage/disk_env.h"
 #include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
+#include "storage/file_room.h"
 #include "storage/memtable_filler.h"
 #include "storage/read_errors.h"
 
@@ -32,7 +33,12 @@ class ErrorListener : public rocksdb::EventListener {
  public:
   explicit ErrorListener(std::shared_ptr<FatalHandler> fatal) : fatal_(std::move(fatal)) {}
 
-  void OnBackgroundError(rocksdb::BackgroundErrorReason, rocksdb::Status* error) override {
+  void OnBackgroundError(rocksdb::BackgroundErrorReason reason, rocksdb::Status* error) override {
+    if (FileRoom::HasRefused(*error)) {
+      // A compaction has changed nothing, so RocksDB may go on. A flush is refused only when the store is closed.
+      if (reason == rocksdb::BackgroundErrorReason::kCompaction) *error = rocksdb::Status::OK();
+      return;
+    }
     if (error->IsShutdownInProgress()) return;  // closing the store has ended a flush
     fatal_->Report(FromRocks(*error, "background work of the store"));
   }
@@ -246,12 +252,13 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
   if (options.format >= 2) cf.compression_opts.level = 1;
   cf.level_compaction_dynamic_level_bytes = true;
   // All families are flushed together, so most get tiny files. These should meet a small level first, not all the data.
-  cf.max_bytes_for_level_base = std::max<uint64_t>(32 << 20, options.write_buffer_bytes / 2);
+  cf.max_bytes_for_level_base =
+      std::max(std::min<uint64_t>(32 << 20, 4 * options.table_file_bytes), options.write_buffer_bytes / 2);
   cf.level0_slowdown_writes_trigger = kStallingLevel0Files;
   cf.soft_pending_compaction_bytes_limit = kStallingDebtBytes;
   cf.write_buffer_size = options.write_buffer_bytes;
   cf.max_write_buffer_number = 4;
-  cf.target_file_size_base = 64 << 20;
+  cf.target_file_size_base = options.table_file_bytes;
   switch (family) {
     case Family::kDocuments:
     case Family::kIndexes:
@@ -296,7 +303,9 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   database->fatal_ = std::move(fatal);
   database->faults_ = options.faults;
   database->watch_ = options.watch != nullptr ? options.watch : std::make_shared<DiskWatch>();
-  database->watched_env_ = rocksdb::NewCompositeEnv(Watched(db_options.env->GetFileSystem(), database->watch_));
+  database->file_room_ = std::make_shared<FileRoom>(options, path);
+  database->watched_env_ = rocksdb::NewCompositeEnv(
+      FileRoom::Guard(Watched(db_options.env->GetFileSystem(), database->watch_), database->file_room_));
   db_options.env = database->watched_env_.get();
   if (!create) {
     if (std::filesystem::exists(path) && !std::filesystem::exists(path / "CURRENT")) {
@@ -307,6 +316,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   }
   database->compaction_room_ = std::make_shared<CompactionRoom>(options);
   db_options.listeners.push_back(database->compaction_room_);
+  db_options.listeners.push_back(database->file_room_);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(db_options, path.string(), descriptors, &handles, &db);
@@ -316,6 +326,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
     return failure;
   }
   database->db_.reset(db);
+  database->file_room_->Watch(db);
   database->compaction_room_->Measure(db).IgnoreError();
   database->default_handle_ = handles[0];
   for (size_t i = 0; i < kFamilies.size(); ++i) database->handles_[i] = handles[i + 1];
@@ -369,6 +380,8 @@ absl::Status Database::CheckFormat(bool create, uint32_t format) {
 
 Database::~Database() {
   if (db_ != nullptr) {
+    file_room_->StopWaiting();
+    file_room_->Watch(nullptr);
     // Otherwise RocksDB flushes when it is closed, so that the next start need not apply these entries again.
     if (remove_) db_->SetDBOptions({{"avoid_flush_during_shutdown", "true"}}).PermitUncheckedError();
     for (rocksdb::ColumnFamilyHandle* handle : handles_) {
@@ -442,8 +455,9 @@ absl::StatusOr<uint64_t> Database::GetNumber(std::string_view name, const rocksd
 
 absl::Status Database::Attempt(const std::function<rocksdb::Status()>& write, std::string_view context) const {
   TERRANE_RETURN_IF_ERROR(Annotate(fatal_->Refusal(), path_.string()));
-  absl::Status status = FromRocks(write(), StrCat(context, " in ", path_.string()));
-  if (!status.ok()) fatal_->Report(status);
+  const rocksdb::Status written = write();
+  absl::Status status = FromRocks(written, StrCat(context, " in ", path_.string()));
+  if (!status.ok() && !FileRoom::HasRefused(written)) fatal_->Report(status);
   return status;
 }
 

@@ -33,6 +33,7 @@
 
 namespace terrane::storage {
 
+class FileRoom;
 class MemtableFiller;
 
 enum class Family { kDocuments, kIndexes, kRetries, kOplog, kState };
@@ -110,6 +111,7 @@ class Database {
   Database& operator=(const Database&) = delete;
 
   CompactionRoom& compaction_room() const { return *compaction_room_; }
+  FileRoom& file_room() const { return *file_room_; }
   rocksdb::DB* db() const { return db_.get(); }
   rocksdb::ColumnFamilyHandle* handle(Family family) const { return handles_[static_cast<size_t>(family)]; }
   const std::filesystem::path& path() const { return path_; }
@@ -187,6 +189,7 @@ class Database {
   std::shared_ptr<DiskWatch> watch_;
   std::unique_ptr<rocksdb::Env> watched_env_;
   std::shared_ptr<CompactionRoom> compaction_room_;
+  std::shared_ptr<FileRoom> file_room_;
   std::unique_ptr<rocksdb::DB> db_;
   std::array<rocksdb::ColumnFamilyHandle*, kFamilies.size()> handles_{};
   rocksdb::ColumnFamilyHandle* default_handle_ = nullptr;

@@ -22,6 +22,7 @@
 #include "storage/database.h"
 #include "storage/disk_env.h"
 #include "storage/disk_watch.h"
+#include "storage/file_room.h"
 #include "storage/inspect.h"
 #include "storage/janitor.h"
 #include "storage/layout.h"
@@ -80,6 +81,7 @@ class StoreImpl : public Store {
   }
 
   void Interrupt() override {
+    Present()->file_room().StopWaiting();
     std::lock_guard lock(mutex_);
     interrupted_ = true;
     applied_changed_.notify_all();
@@ -146,6 +148,7 @@ class StoreImpl : public Store {
     std::error_code error;
     std::filesystem::remove_all(making, error);
     std::shared_ptr<Database> database = Present();
+    if (!options_.has_hard_links) TERRANE_RETURN_IF_ERROR(CheckRoomForACopy());
     rocksdb::Checkpoint* made = nullptr;
     TERRANE_RETURN_IF_ERROR(FromRocks(rocksdb::Checkpoint::Create(database->db(), &made), "checkpoint"));
     std::unique_ptr<rocksdb::Checkpoint> checkpoint(made);
@@ -214,8 +217,8 @@ class StoreImpl : public Store {
     std::map<Family, rocksdb::IngestExternalFileArg> arguments;
     std::vector<std::string> links;
     absl::Status status = PrepareIngest(files, *database, &arguments, &links);
-    if (status.ok() && !links.empty() && flush) status = database->Flush("flushing before an ingest");
-    if (status.ok() && !links.empty()) status = IngestLinks(*database, arguments);
+    if (status.ok() && !files.empty() && flush) status = database->Flush("flushing before an ingest");
+    if (status.ok() && !files.empty()) status = IngestLinks(*database, arguments);
     for (const std::string& link : links) EnvOf(options_.faults)->DeleteFile(link).PermitUncheckedError();
     return status;
   }
@@ -285,6 +288,10 @@ class StoreImpl : public Store {
     janitor_.Schedule(copy, std::move(range), std::move(done));
   }
 
+  void ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) override {
+    janitor_.Schedule(copy, std::nullopt, std::move(done), /*keeps_retries=*/true);
+  }
+
   absl::Status TrimOplog(Position position) override { return Present()->TrimOplog(position.value()); }
 
   Position FirstOplogPosition() const override {
@@ -302,7 +309,12 @@ class StoreImpl : public Store {
 
   TableFiles Tables() const override { return TableFiles(Present()); }
 
-  absl::StatusOr<DiskUsage> Disk() const override { return AskDisk(options_); }
+  absl::StatusOr<DiskUsage> Disk() const override {
+    TERRANE_ASSIGN_OR_RETURN(DiskUsage usage, AskDisk(options_));
+    usage.unflushed_bytes = Present()->file_room().UnflushedBytes();
+    usage.free_bytes -= std::min(usage.free_bytes, usage.unflushed_bytes);
+    return usage;
+  }
 
   absl::Status CheckSpace(uint64_t needed) const override {
     DiskUsage usage;
@@ -310,7 +322,7 @@ class StoreImpl : public Store {
       std::lock_guard lock(space_mutex_);
       MonotonicTime now = Clock::System()->Now();
       if (!space_ || now - space_asked_ > std::chrono::seconds(1)) {
-        TERRANE_ASSIGN_OR_RETURN(space_, AskDisk(options_));
+        TERRANE_ASSIGN_OR_RETURN(space_, Disk());
         space_asked_ = now;
       }
       usage = *space_;
@@ -356,9 +368,19 @@ class StoreImpl : public Store {
     return disk.free_bytes < std::max(disk.total_bytes / 10, 4 * disk.reserve_bytes);
   }
 
+  absl::Status CheckRoomForACopy() const {
+    TERRANE_ASSIGN_OR_RETURN(const DiskUsage disk, Disk());
+    const uint64_t needed = Statistics().bytes_on_disk + disk.unflushed_bytes + disk.reserve_bytes;
+    if (disk.free_bytes >= needed) return absl::OkStatus();
+    return MakeStatus(absl::StatusCode::kResourceExhausted, "the volume of ", disk.disk,
+                      " has no hard links, so a copy of the store needs ", FormatBytes(static_cast<int64_t>(needed)),
+                      " with the reserve; it has ", FormatBytes(static_cast<int64_t>(disk.free_bytes)), " free");
+  }
+
   absl::Status PrepareIngest(std::span<const SegmentFile> files, const Database& database,
                              std::map<Family, rocksdb::IngestExternalFileArg>* arguments,
                              std::vector<std::string>* links) const {
+    const bool has_links = options_.has_hard_links;
     for (const SegmentFile& file : files) {
       std::optional<Family> family = FamilyByName(file.family);
       if (!family) return InvalidArgument("segment file ", file.name, ": there is no family ", file.family);
@@ -367,16 +389,18 @@ class StoreImpl : public Store {
       if (found.first != file.bytes || found.second != file.checksum) {
         return DataLoss("segment file ", path.string(), ": its checksum does not match the log entry");
       }
-      // RocksDB moves the file that it ingests. So it gets a link, and the original stays for replays and for peers.
-      std::string link = StrCat(path.string(), ".ingest");
-      rocksdb::Env* env = EnvOf(options_.faults);
-      env->DeleteFile(link).PermitUncheckedError();
-      TERRANE_RETURN_IF_ERROR(FromRocks(env->LinkFile(path.string(), link), "linking a segment file"));
-      links->push_back(link);
+      // The original stays for replays and for peers. So RocksDB gets a link that it may move, or else makes a copy.
+      if (has_links) {
+        const std::string link = StrCat(path.string(), ".ingest");
+        rocksdb::Env* env = EnvOf(options_.faults);
+        env->DeleteFile(link).PermitUncheckedError();
+        TERRANE_RETURN_IF_ERROR(FromRocks(env->LinkFile(path.string(), link), "linking a segment file"));
+        links->push_back(link);
+      }
       rocksdb::IngestExternalFileArg& argument = (*arguments)[*family];
       argument.column_family = database.handle(*family);
-      argument.external_files.push_back(link);
-      argument.options.move_files = true;
+      argument.external_files.push_back(has_links ? links->back() : path.string());
+      argument.options.move_files = has_links;
       // Otherwise RocksDB would write into the file, and thus into the original.
       argument.options.write_global_seqno = false;
       // No older view reads the prefix of a build. A file that is hidden from them would be rewritten once they end.

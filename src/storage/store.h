@@ -11,8 +11,8 @@
 //   scratch-<n>/   a table that does not outlive its process (scratch.h)
 //
 // The first error in the background ends the process (StoreOptions::on_fatal). After a full disk, RocksDB would
-// continue by itself, and version 7.8 has bugs there. If damage (kDataLoss) is found while running, the owner can
-// repair it instead (StoreOptions::on_damage).
+// continue by itself, and version 7.8 has bugs there. So its files never take the last room (file_room.h). If damage
+// (kDataLoss) is found while running, the owner can repair it instead (StoreOptions::on_damage).
 #pragma once
 
 #include <chrono>
@@ -50,8 +50,9 @@ inline constexpr uint32_t kFormatVersion = 2;
 struct DiskUsage {
   std::string disk;  // the directory for which it was called
   uint64_t total_bytes = 0;
-  uint64_t free_bytes = 0;
+  uint64_t free_bytes = 0;  // when the store has written what it has in memory
   uint64_t reserve_bytes = 0;
+  uint64_t unflushed_bytes = 0;  // what it has in memory
 
   // Large writes are refused a little above the reserve.
   bool IsFull() const { return free_bytes < reserve_bytes + reserve_bytes / 8; }
@@ -63,7 +64,9 @@ struct StoreOptions {
   uint32_t format = 1;  // of a new store; an existing one keeps its own
   uint64_t block_cache_bytes = 64 << 20;
   uint64_t write_buffer_bytes = 32 << 20;  // for each memtable of each family
+  uint64_t table_file_bytes = 64 << 20;    // of the files that compactions write
   int cores = 2;                           // of the process; flushes and compactions take up to half of them
+  bool has_hard_links = true;              // false: the volume has none (hard_links.h), so files are copied
   // Writes are refused if there is less free space than this. 0: 2 % of the disk, at least 256 MiB (or a quarter of a
   // smaller disk) and at most 1 GiB.
   uint64_t disk_reserve_bytes = 0;
@@ -171,7 +174,8 @@ class Store {
   virtual absl::StatusOr<Position> MakeDurableSoon() { return MakeDurable(); }
 
   // Writes the whole state, as of AppliedPosition(), into `directory`, as plain files. The directory must exist, be
-  // empty, and be on the same disk, because the files are hard links. Call it on the apply thread.
+  // empty, and be on the same disk, because the files are hard links. Call it on the apply thread. A volume without hard links
+  // gets copies; kResourceExhausted: it has no room for them.
   virtual absl::Status TakeCheckpoint(const std::filesystem::path& directory) = 0;
   // Replaces the whole state by such a directory. Links or copies its files, so the directory can be removed
   // afterwards. Atomic and durable. After a crash it may be repeated with the same directory. Existing views keep
@@ -236,6 +240,8 @@ class Store {
   // return to life if the data came back). Open views do not see the removal. A small part of a large copy first waits
   // for further parts, so that they share the pass over its indexes (janitor.h).
   virtual void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) = 0;
+  // The same for a whole copy, but its retry records stay until a ScheduleDrop. Read them with CopyReferences::ForRetries.
+  virtual void ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) = 0;
 
   // Removes oplog entries before `position`. Reading them is refused from then on. The disk space is free after the next
   // call for which they are durably removed. Do not call it while a batch is applied.

@@ -72,54 +72,48 @@ class ReplicaDiskTest : public ReplicaSetTest {
   }
 };
 
-// The log's next segment, or whatever comes first, does not fit any more.
+// The log's next segment does not fit, although the disk shows free space, as with a quota.
 TEST_F(ReplicaDiskTest, AFullDiskTakesOneReplicaOut) {
-  StartWithDisks({"--disk-reserve=1"});  // it would be spared
-  std::map<std::string, int> table;
-  for (int i = 0; i < (Long() ? 3 : 1); ++i) {
-    for (const bool leads : {true, false}) {
-      for (const std::string files : {"log", "any"}) {
-        if (HasFatalFailure()) return;
-        if (!Long() && leads == (files == "any")) continue;
-        const uint64_t victim = Choose(leads);
-        SCOPED_TRACE(StrCat("full for ", files, " on ", leads ? "the leader " : "a follower ", Name(victim)));
-        const DiskControl disk = cluster_->disk(Name(victim));
-        const size_t before = LogOf(victim).size();
-        disk.FullAt(1'000'000 + random_() % 3'000'000, files);
-        Load(20'000'000);
-        // Or it is so far behind that it fetches a checkpoint: then nothing of its own is touched, and it tries until
-        // there is room.
-        const auto fetches = [&] {
-          const std::string said = Said(victim, before);
-          const size_t at = said.find("cannot fetch a checkpoint");
-          return at != std::string::npos && said.find("No space left on device", at) != std::string::npos;
-        };
-        ASSERT_TRUE(Await([&] { return IsStopped(victim) || fetches(); }, std::chrono::seconds(30)))
-            << Said(victim, before);
-        EXPECT_THAT(Said(victim, before), HasSubstr("No space left on device"));
-        AwaitProgress();
-        if (!IsStopped(victim)) {
-          ++table[StrCat(files, leads ? " of the leader" : " of a follower",
-                         ": fetches a checkpoint until there is room")];
-          Recover(victim);
-          EXPECT_FALSE(BeganAgain(victim)) << Said(victim, before);
-          continue;
-        }
-        // Still full: whatever becomes of it, that is no damage. In place there is room, so it may live for a while.
-        const size_t again = LogOf(victim).size();
-        const bool started = TryToStart(victim);
-        ++table[StrCat(files, leads ? " of the leader" : " of a follower",
-                       started ? ": ended, started while still full" : ": ended, refused to start while full")];
-        EXPECT_FALSE(BeganAgain(victim)) << Said(victim, again);
-        AwaitProgress();
-        // What it has met it does not forget, so it is not enough to make room.
-        ASSERT_TRUE(cluster_->processes().Kill(Name(victim)).ok());
-        Recover(victim);
-        EXPECT_FALSE(BeganAgain(victim)) << Said(victim, again);
-      }
-    }
+  StartWithDisks();
+  for (int i = 0; i < (Long() ? 6 : 1); ++i) {
+    if (HasFatalFailure()) return;
+    const bool leads = i % 2 == 0;
+    const uint64_t victim = Choose(leads);
+    SCOPED_TRACE(StrCat("full on ", leads ? "the leader " : "a follower ", Name(victim)));
+    const size_t before = LogOf(victim).size();
+    cluster_->disk(Name(victim)).FullAt(1'000'000 + random_() % 3'000'000, "log");
+    Load(20'000'000);
+    ASSERT_TRUE(Await([&] { return IsStopped(victim); }, std::chrono::seconds(30))) << Said(victim, before);
+    EXPECT_THAT(Said(victim, before), HasSubstr("No space left on device"));
+    AwaitProgress();
+    // Still full: whatever becomes of it, that is no damage. In place there is room, so it may live for a while.
+    const size_t again = LogOf(victim).size();
+    TryToStart(victim);
+    EXPECT_FALSE(BeganAgain(victim)) << Said(victim, again);
+    AwaitProgress();
+    // What it has met it does not forget, so it is not enough to make room.
+    ASSERT_TRUE(cluster_->processes().Kill(Name(victim)).ok());
+    Recover(victim);
+    EXPECT_FALSE(BeganAgain(victim)) << Said(victim, again);
   }
-  for (const auto& [what, count] : table) std::cout << what << ": " << count << std::endl;
+  Judge();
+  CheckEachReplica();
+}
+
+TEST_F(ReplicaDiskTest, AReplicaWaitsForRoomOnADiskThatOthersHaveFilled) {
+  StartWithDisks();
+  for (const bool leads : {false, true}) {
+    if (HasFatalFailure() || (leads && !Long())) break;
+    const uint64_t victim = Choose(leads);
+    const size_t before = LogOf(victim).size();
+    cluster_->disk(Name(victim)).FullAt(20'000'000);
+    Load(40'000'000);
+    EXPECT_TRUE(Await([&] { return cluster_->Terrane({"status"}).out.find("takes no changes") != std::string::npos; }));
+    AwaitProgress();
+    ASSERT_FALSE(IsStopped(victim)) << Said(victim, before);
+    Recover(victim);
+    EXPECT_FALSE(BeganAgain(victim)) << Said(victim, before);
+  }
   Judge();
   CheckEachReplica();
 }

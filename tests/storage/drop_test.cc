@@ -44,7 +44,7 @@ TEST_F(DropTest, AWholeCopyGoesAndItsNeighboursStay) {
 }
 
 TEST_F(DropTest, SmallPartsOfALargeCopyWaitForEachOther) {
-  options_.disk_usage = [] { return DiskUsage{.total_bytes = 1000, .free_bytes = 900}; };
+  options_.disk_usage = [] { return DiskUsage{.total_bytes = 1000 << 20, .free_bytes = 900 << 20}; };
   options_.disk_reserve_bytes = 1;
   ASSERT_NO_FATAL_FAILURE(Open());
   Random random(1);

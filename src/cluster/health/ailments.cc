@@ -37,7 +37,8 @@ class Examination {
     const bool hangs = CheckHang();
     const bool cut_off = !hangs && CheckLink();
     const bool lacks_state = CheckState();
-    if (!hangs && !cut_off && !lacks_state) CheckLag();
+    const bool waits = CheckLock() || (condition_.store_lacks_space() && !view_.leader());
+    if (!hangs && !cut_off && !lacks_state && !waits) CheckLag();
     if (!hangs) CheckDiskSpeed();
     CheckDiskSpace();
     CheckFiles();
@@ -115,6 +116,16 @@ class Examination {
     return true;
   }
 
+  bool CheckLock() {
+    if (!condition_.is_locked()) return false;
+    if (view_.shard().empty()) return true;  // the member's replica of a shard says the same
+    Add(Kind::kLocked, NameOf(view_), " is locked by db.fsyncLock(), so ",
+        condition_.holds_writes() ? "all writes wait" : "it takes no changes",
+        " until db.fsyncUnlock() or a restart of that member")
+        .warning = true;
+    return true;
+  }
+
   void CheckLag() {
     if (view_.lag_ms() < kLagMs) return;
     Add(Kind::kLag, NameOf(view_), " lags by ", TimeText(view_.lag_ms()),
@@ -138,6 +149,12 @@ class Examination {
     const bool of_shard = !view_.shard().empty();
     if (condition_.disk_total_bytes() == 0 || (of_shard && view_.leader())) return;
     const int64_t reserve = of_shard ? condition_.disk_reserve_bytes() : 0;
+    if (condition_.store_lacks_space()) {
+      Add(Kind::kFullDisk, NameOf(view_), " has only ", FormatBytes(condition_.disk_free_bytes()), " of ",
+          FormatBytes(condition_.disk_total_bytes()),
+          " of disk left, so it takes no changes. Make room, or replace the replica");
+      return;
+    }
     if (condition_.disk_free_bytes() >= std::max(condition_.disk_total_bytes() / 20, reserve + reserve / 4)) return;
     Add(Kind::kFullDisk, NameOf(view_), " has only ", FormatBytes(condition_.disk_free_bytes()), " of ",
         FormatBytes(condition_.disk_total_bytes()), " of disk left. Make room",

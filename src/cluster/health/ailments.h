@@ -18,6 +18,7 @@ namespace terrane::health {
 
 struct Ailment {
   enum class Kind : uint8_t {
+    kLocked,
     kHang,
     kSlowLog,
     kSlowStore,

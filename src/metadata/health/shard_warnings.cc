@@ -2,6 +2,7 @@
 
 #include <map>
 
+#include "cluster/health/fullest_disk.h"
 #include "common/base/strings.h"
 #include "common/base/units.h"
 #include "metadata/placement/survey.h"
@@ -14,8 +15,11 @@ std::vector<std::string> WarningsAbout(const v1::Shard& shard, const balancer::P
   const auto percent =
       size == 0 ? 0 : static_cast<int64_t>(100 * static_cast<double>(used) / static_cast<double>(size));
   if (percent >= policy.disk_warn_percent) {
-    warnings.push_back(StrCat("the disk of shard ", shard.name(), " is ", percent, " % full (", FormatBytes(used),
-                              " of ", FormatBytes(size), "). Add a shard: terrane shard add"));
+    const std::string follower = policy.disk_size > 0 ? "" : health::FullestDisk(shard.statistics()).follower;
+    warnings.push_back(StrCat(
+        "the disk of shard ", shard.name(), " is ", percent, " % full (", FormatBytes(used), " of ", FormatBytes(size),
+        ")", follower.empty() ? ". Add" : StrCat(" at its replica ", follower, ". Make room there, or add"),
+        " a shard: terrane shard add"));
   }
   int voters = 0;
   std::map<std::string, int> domains;

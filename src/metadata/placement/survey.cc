@@ -4,6 +4,7 @@
 #include <set>
 #include <thread>
 
+#include "cluster/health/fullest_disk.h"
 #include "common/base/status.h"
 #include "document/shard_key.h"
 #include "metadata/balancer/explanation.h"
@@ -305,7 +306,8 @@ balancer::Policy PolicyOf(const Node& node) {
 
 std::pair<int64_t, int64_t> DiskOf(const v1::ShardStatistics& statistics, const balancer::Policy& policy) {
   if (policy.disk_size > 0) return {policy.disk_size, statistics.document_bytes()};
-  return {statistics.disk_total_bytes(), statistics.disk_total_bytes() - statistics.disk_free_bytes()};
+  const health::VoterDisk disk = health::FullestDisk(statistics);
+  return {disk.total_bytes, disk.total_bytes - disk.free_bytes};
 }
 
 absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {

@@ -76,9 +76,10 @@ absl::Status CheckpointFetch::CheckSpace(uint64_t bytes) const {
   TERRANE_ASSIGN_OR_RETURN(const DiskSpace space, options_.file_system->Space(options_.directory));
   const uint64_t reserve =
       options_.disk_reserve_bytes != 0 ? options_.disk_reserve_bytes : DefaultDiskReserve(space.total_bytes);
-  if (space.free_bytes >= bytes + reserve) return absl::OkStatus();
+  const uint64_t needed = (options_.needs_room_twice ? 2 * bytes : bytes) + reserve;
+  if (space.free_bytes >= needed) return absl::OkStatus();
   return MakeStatus(absl::StatusCode::kResourceExhausted, "the disk of ", options_.directory.string(), " has ",
-                    space.free_bytes, " bytes free; a checkpoint of ", bytes, " bytes needs ", bytes + reserve,
+                    space.free_bytes, " bytes free; a checkpoint of ", bytes, " bytes needs ", needed,
                     ", including the reserve");
 }
 

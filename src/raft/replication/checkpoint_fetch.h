@@ -24,6 +24,7 @@ class CheckpointFetch {
     Clock* clock = Clock::System();
     std::filesystem::path directory;  // created and emptied as needed
     uint64_t disk_reserve_bytes = 0;  // is kept free; 0: DefaultDiskReserve
+    bool needs_room_twice = false;    // because the files will be copied
     // If a peer that has sent data no longer answers, it is waited for at least this long before another peer is asked.
     // The more it has sent, the longer.
     std::chrono::milliseconds patience{10'000};

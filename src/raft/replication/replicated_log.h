@@ -174,6 +174,11 @@ class ReplicatedLog {
 
     // A checkpoint is fetched only if this much of the disk stays free; 0: DefaultDiskReserve.
     uint64_t disk_reserve_bytes = 0;
+    // The state machine copies the files of a checkpoint that it installs, so they need twice the room.
+    bool copies_checkpoints = false;
+    // What the state machine has in memory and must still write to the disk. If it is set, a follower takes no entries while
+    // its disk is nearly full. Called on a thread of its own; may block.
+    std::function<uint64_t()> unflushed_bytes;
 
     // Old data that may be deleted if a checkpoint has no room otherwise, and the group does not depend on it.
     std::vector<std::filesystem::path> set_aside;

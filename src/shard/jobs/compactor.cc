@@ -32,6 +32,8 @@ void Compactor::Run() {
   if (full && applied_ != before) {
     pause_ = kInterval;
     not_before_ = {};
+    // What is in memory counts with more than its size on disk. The store reports a failure itself.
+    core_.store->MakeDurableSoon().IgnoreError();
   }
   const bool quiet = applied_.value() < before.value() + kEntriesOfAQuietInterval;
   if ((!full && !quiet) || core_.clock->Now() < not_before_) return;

@@ -5,11 +5,16 @@
 #include <utility>
 
 #include "common/base/directories.h"
+#include "common/base/disk.h"
 #include "common/base/status.h"
+#include "common/base/units.h"
+#include "common/runtime/logging.h"
 #include "common/runtime/machine_cores.h"
 #include "net/rpc/machine_condition.h"
+#include "raft/replication/small_disk.h"
 #include "raft/replication/state_mark.h"
 #include "shard/server/replica_changes.h"
+#include "storage/hard_links.h"
 #include "storage/store_disk.h"
 #include "storage/table_files.h"
 
@@ -17,6 +22,29 @@ namespace terrane::shard {
 namespace {
 
 constexpr std::chrono::seconds kCutOff{2};  // without contact to its leader for this long, a follower serves no targets
+
+// Adapts the store to the volume of `directory`.
+void FitToVolume(const std::filesystem::path& directory, storage::StoreOptions* store) {
+  store->has_hard_links = storage::HasHardLinks(directory);
+  if (!store->has_hard_links) {
+    LogWarn("storage",
+            "the volume has no hard links, so a whole copy for another replica needs as much room as the data",
+            {{"path", directory.string()}});
+  }
+  const uint64_t total = AskDiskSpace(directory).value_or(DiskSpace()).total_bytes;
+  if (const uint64_t least = LeastDiskReserve(total);
+      store->disk_reserve_bytes != 0 && store->disk_reserve_bytes < least) {
+    LogWarn("storage", "raises disk-reserve, because flushes and compactions need more room on a full disk",
+            {{"from", FormatBytes(static_cast<int64_t>(store->disk_reserve_bytes))},
+             {"to", FormatBytes(static_cast<int64_t>(least))}});
+    store->disk_reserve_bytes = least;
+  }
+  constexpr uint64_t kUsualBufferBytes = 32 << 20;
+  if (const uint64_t buffer = ScaledToDisk(kUsualBufferBytes, total); buffer < kUsualBufferBytes) {
+    store->write_buffer_bytes = std::min(store->write_buffer_bytes, buffer);
+    store->table_file_bytes = buffer / 2;  // a compaction takes several at once
+  }
+}
 
 }  // namespace
 
@@ -29,6 +57,8 @@ absl::Status LocalReplica::OpenHost(ShardHost::Options host) {
   host.store.write_buffer_bytes = options_.store_memory.write_buffer_bytes;
   host.store.cores = CoresForThisProcess();
   host.store.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
+  FitToVolume(options_.directory, &host.store);
+  has_hard_links_ = host.store.has_hard_links;
   if (options_.disk_faults) host.store.faults = storage::MakeDiskFaultStoreDisk(options_.disk_faults);
   host.store.watch = disk_watch_;
   host.hybrid = hybrid_;
@@ -55,11 +85,17 @@ absl::Status LocalReplica::OpenLog(replication::Identity identity, replication::
   log.why_set_aside = options_.damage;
   log.set_aside = {options_.directory / "raft.damaged", options_.directory / "store.damaged"};
   log.keep_for_members_bytes = static_cast<uint64_t>(options_.keep_log_bytes);
-  log.disk_reserve_bytes = static_cast<uint64_t>(options_.disk_reserve_bytes);
+  const storage::DiskUsage disk = host_->store().Disk().value_or(storage::DiskUsage());
+  if (options_.disk_reserve_bytes != 0) log.disk_reserve_bytes = disk.reserve_bytes;
+  log.copies_checkpoints = !has_hard_links_;
+  log.unflushed_bytes = [store = &host_->store()] {
+    return store->Disk().value_or(storage::DiskUsage()).unflushed_bytes;
+  };
   // Each cut of the log flushes the store, and fewer flushes save compactions. But a flush must fit into the buffers, and
   // into the reserve of a full disk.
-  const uint64_t reserve = host_->store().Disk().value_or(storage::DiskUsage()).reserve_bytes;
-  log.keep_bytes = std::max(log.keep_bytes, std::min(2 * options_.store_memory.write_buffer_bytes, reserve / 4));
+  log.keep_bytes =
+      std::max(log.keep_bytes, std::min(2 * options_.store_memory.write_buffer_bytes, disk.reserve_bytes / 4));
+  replication::FitToDisk(&log);
   if (log.members.empty()) {
     log.members.push_back({options_.replica, options_.advertise.empty() ? options_.listen : options_.advertise});
   }

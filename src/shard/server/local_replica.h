@@ -59,6 +59,7 @@ class LocalReplica {
   rpc::ChannelPool* const peer_pool_;
   std::unique_ptr<replication::FileSystem> faulty_files_;  // for the log, if there are disk_faults
   const std::shared_ptr<storage::DiskWatch> disk_watch_ = std::make_shared<storage::DiskWatch>();
+  bool has_hard_links_ = true;
   std::unique_ptr<ShardHost> host_;
 };
 

@@ -33,6 +33,8 @@ void Upkeep::Start(ShardHost* host, SegmentFiles* files, const Attendance* atten
 }
 
 void Upkeep::Stop() {
+  // A compaction may wait for a flush that has no room.
+  if (host_->store().Disk().value_or(storage::DiskUsage()).IsFull()) host_->store().Interrupt();
   retention_loop_->Stop();
   compaction_loop_->Stop();
   brake_loop_->Stop();
@@ -44,6 +46,10 @@ absl::Status Upkeep::WhileFilesRest(const std::function<void()>& wait) {
   absl::Status status = host_->store().WhileFilesRest(wait);
   --rests_;
   return status;
+}
+
+bool Upkeep::WritesAreLocked() const {
+  return attendance_->WritesAreLocked() || host_->proposer().WritesAreLocked();
 }
 
 void Upkeep::ExpireAndTrim() {
@@ -65,7 +71,7 @@ bool Upkeep::ExpireRetries() {
   const MonotonicTime end = Clock::System()->Now() + kExpiryPerRound;
   do {
     const std::optional<WallTime> now = attendance_->TrustedWall();
-    if (!now || attendance_->WritesAreLocked()) return false;
+    if (!now || WritesAreLocked()) return false;
     retention_->ExpireRetries(*now);
   } while (retention_->HasMoreToExpire() && Clock::System()->Now() < end && !Pauses());
   return retention_->HasMoreToExpire();
@@ -75,7 +81,7 @@ void Upkeep::ExpireDocuments() {
   const ExpirySchedule& schedule = ExpirySchedule::OfProcess();
   if (!schedule.enabled || Clock::System()->Now() < expired_at_ + schedule.pause.load()) return;
   if (const std::optional<WallTime> now = attendance_->TrustedWall())
-    expiry_->Run(*now, [this] { return Pauses() || attendance_->WritesAreLocked(); });
+    expiry_->Run(*now, [this] { return Pauses() || WritesAreLocked(); });
   expired_at_ = Clock::System()->Now();
 }
 

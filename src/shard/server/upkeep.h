@@ -36,6 +36,7 @@ class Upkeep {
   // Takes several steps, but not so many that the other work of its thread waits long. True: there is more to do.
   bool ExpireRetries();
   void ExpireDocuments();
+  bool WritesAreLocked() const;
   bool Pauses() const { return rests_ > 0 || interrupted_; }
 
   ShardHost* host_ = nullptr;

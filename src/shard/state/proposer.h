@@ -19,6 +19,7 @@
 #include "shard/state/applier.h"
 #include "shard/state/times_in_flight.h"
 #include "shard/state/validator_changes.h"
+#include "shard/state/write_holds.h"
 #include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
@@ -31,7 +32,10 @@ class Proposer {
 
   // `hybrid` and `applier` must outlive this object.
   Proposer(HybridClock* hybrid, const Applier* applier, LeaderEndpoint leader_endpoint)
-      : hybrid_(hybrid), applier_(applier), leader_endpoint_(std::move(leader_endpoint)) {}
+      : hybrid_(hybrid),
+        applier_(applier),
+        leader_endpoint_(std::move(leader_endpoint)),
+        holds_(&applier->fsync_locks(), &applier->store()) {}
 
   // Sets the log, which may be opened later than the services. Before that, this replica does not lead.
   void SetLog(replication::ReplicatedLog* log) { log_.store(log); }
@@ -73,6 +77,10 @@ class Proposer {
   // Whether an entry such as a fence is proposed, but not applied yet.
   bool GateMayChange() const { return gate_changes_ > 0; }
 
+  // See WriteHolds. The second REQUIRES a log.
+  bool WritesAreLocked() { return log() != nullptr && holds_.IsLocked(*log()); }
+  absl::Status CheckSpaceOfVoters() { return holds_.CheckVoters(*log()); }
+
   // The wall clock, but never earlier than the times in the log (HybridClock::Wall).
   WallTime LogWall() { return hybrid_->Wall(); }
   // See HybridClock::Present.
@@ -92,6 +100,7 @@ class Proposer {
   // answer, such as a fence or a write with a greater token.
   //
   // A write ends with kNotInLog if its collection gets a validator after `validated`. The proxy then sends it again.
+  // So does a change of documents that WriteHolds does not admit.
   // `entry_time` gets the time of the last change before `early` or `done` is called. It may be null.
   void Propose(Term term, terrane::v1::ShardEntry entry, std::function<void(replication::ProposeResult)> done,
                replication::ReplicatedLog::Early early = {},
@@ -136,6 +145,7 @@ class Proposer {
   uint64_t reserved_until_ = 0;
   std::atomic<uint64_t> proposed_until_{0};  // the time of the last entry that is no reservation
   TimesInFlight in_flight_;
+  WriteHolds holds_;
   ValidatorChanges validator_changes_;  // guarded by order_, as far as it needs a lock
 };
 

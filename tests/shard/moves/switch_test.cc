@@ -181,9 +181,7 @@ TEST_F(SwitchTest, RefusedEntryLeavesOnlyTheAppliedPosition) {
 
 TEST_F(SwitchTest, DiskReserveRefusesWritesAndLetsDeletesPass) {
   ASSERT_TRUE(Insert(R"({"_id": 1, "k": "a"})").ok());
-  disk_usage_ = [] {
-    return storage::DiskUsage{.disk = "/small", .total_bytes = 1 << 30, .free_bytes = 1000, .reserve_bytes = 1 << 20};
-  };
+  disk_usage_ = [] { return storage::DiskUsage{.disk = "/small", .total_bytes = 1 << 30, .free_bytes = 100 << 20}; };
   Restart();
   const absl::Status refused = Insert(R"({"_id": 2, "k": "a"})");
   EXPECT_TRUE(absl::IsResourceExhausted(refused));

@@ -18,7 +18,8 @@ CheckpointDownload::CheckpointDownload(SharedCore* shared, std::filesystem::path
                 .file_system = options_.file_system,
                 .clock = options_.clock,
                 .directory = std::move(directory),
-                .disk_reserve_bytes = options_.disk_reserve_bytes},
+                .disk_reserve_bytes = options_.disk_reserve_bytes,
+                .needs_room_twice = options_.copies_checkpoints},
                options_.identity) {}
 
 void CheckpointDownload::StepOfferLocked(raft::Message message, MonotonicTime now) {

@@ -3,6 +3,7 @@
 #include <string>
 
 #include "common/base/disk.h"
+#include "common/runtime/files_at_rest.h"
 #include "common/runtime/logging.h"
 
 namespace terrane::replication {
@@ -26,6 +27,10 @@ v1::ReplicaCondition ConditionKeeper::OwnLocked() const {
     condition.set_disk_total_bytes(static_cast<int64_t>(space->total_bytes));
     condition.set_disk_reserve_bytes(static_cast<int64_t>(disk_.Reserve(*space)));
   }
+  condition.set_store_lacks_space(disk_.IsNearlyFull());
+  const MemberLock member_lock = LockOfThisMember();
+  condition.set_is_locked(member_lock != MemberLock::kNone);
+  condition.set_holds_writes(member_lock == MemberLock::kOfPrimary);
   condition.set_log_bytes(static_cast<int64_t>(writer_.file_bytes()));
   condition.set_sync_ms(std::chrono::duration_cast<std::chrono::milliseconds>(writer_.Delay(now)).count());
   peers_.AddUnheard(now, &condition);
@@ -42,6 +47,11 @@ void ConditionKeeper::NoteDiskLocked(MonotonicTime now) {
   sample.log_delay = writer_.Delay(now);
   sample.writing = writer_.write_began().count() != 0;
   sample.store_wait = std::chrono::milliseconds(described_.store_wait_ms());
+  if (LockOfThisMember() == MemberLock::kOfSecondary) {
+    // Its store waits until the unlock. So it hands the leadership on, and gets no transfer, as if its disk hung.
+    sample.store_wait = std::chrono::hours(1);
+    return core_.NoteDisk(sample, now);
+  }
   core_.NoteDisk(sample, now);
   if (std::exchange(disk_slow_, core_.disk().IsSlow()) || !disk_slow_) return;
   LogWarn("replication", "the disk is slow; a leader transfers its leadership if another replica is faster",

@@ -4,6 +4,8 @@
 #include <optional>
 #include <utility>
 
+#include "common/runtime/files_at_rest.h"
+
 namespace terrane::replication {
 
 Intake::Intake(SharedCore* shared, StartId start, const DiskGauge* disk, Inbox* inbox,
@@ -28,7 +30,7 @@ bool Intake::TakeAtOnce(PeerBatch* batch) {
     return false;
   if (!handler_.turn().try_lock()) return false;
   const MutexLock turn(handler_.turn(), std::adopt_lock);
-  if (!held_.empty() || MustHold() || !inbox_.IsEmpty()) return false;
+  if (!held_.empty() || MustHold(*batch) || !inbox_.IsEmpty()) return false;
   handler_.Handle(std::move(*batch));
   return true;
 }
@@ -36,21 +38,40 @@ bool Intake::TakeAtOnce(PeerBatch* batch) {
 void Intake::TakeWaiting() {
   const MutexLock turn(handler_.turn());
   std::deque<PeerBatch> batches = inbox_.TakeAll();
-  while (!held_.empty() && !MustHold()) {
+  while (!held_.empty() && !MustHold(held_.front())) {
     held_bytes_ -= InboxCostOf(held_.front());
     PeerBatch batch = std::move(held_.front());
     held_.pop_front();
     handler_.Handle(std::move(batch));
   }
   for (PeerBatch& batch : batches) {
-    if (!held_.empty() || MustHold()) Hold(&batch);
+    if (LockOfThisMember() == MemberLock::kOfSecondary) {  // the leader repeats its offer
+      std::erase_if(batch.messages,
+                    [](const raft::Message& m) { return m.type == raft::MessageType::kInstallSnapshot; });
+    }
+    if (!held_.empty() || MustHold(batch)) Hold(&batch);
     handler_.Handle(std::move(batch));
   }
   holding_ = !held_.empty();
   WakeIfHeldInVain();  // the state machine may have caught up since the check
 }
 
-bool Intake::MustHold() const {
+// The first entry of a term passes, so that a new leader can serve reads.
+bool Intake::MustHold(const PeerBatch& batch) const {
+  const auto has_data = [](const raft::Message& message) {
+    return std::ranges::count(message.entries, raft::EntryType::kNormal, &raft::Entry::type) > 0;
+  };
+  return IsBehind() || (TakesNoData() && std::ranges::any_of(batch.messages, has_data));
+}
+
+bool Intake::TakesNoData() const {
+  if (LockOfThisMember() == MemberLock::kOfSecondary) return true;
+  if (!disk_.IsNearlyFull()) return false;
+  const MutexLock lock(mutex());
+  return !download_.fetched();
+}
+
+bool Intake::IsBehind() const {
   if (apply_.queued_bytes() > options_.max_unapplied_bytes || apply_.IsFarBehind()) return true;
   const std::optional<DiskSpace> space = disk_.Space();
   if (!space || space->free_bytes >= disk_.Reserve(*space) / 2) return false;

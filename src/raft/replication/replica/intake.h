@@ -1,7 +1,8 @@
 // Decides when a peer's batch is handled, and on which thread.
 //
-// While too many entries wait for the state machine, appends wait too, in their order. All other messages are handled at
-// once, so that peers do not take this replica for dead. The leader limits what it sends without an answer.
+// While too many entries wait for the state machine, appends wait too, in their order. Those with data also wait while the
+// disk is nearly full, or this member is a locked secondary. All other messages are handled at once, so that peers do not take
+// this replica for dead. The leader limits what it sends without an answer.
 #pragma once
 
 #include <atomic>
@@ -30,12 +31,14 @@ class Intake : private ReplicaPart {
   void TakeWaiting();
   // Wakes the loop if held appends need not wait any longer.
   void WakeIfHeldInVain() {
-    if (holding_ && !MustHold()) inbox_.Wake();
+    if (holding_ && !IsBehind() && !TakesNoData()) inbox_.Wake();
   }
   uint64_t held_bytes() const { return held_bytes_; }
 
  private:
-  bool MustHold() const ABSL_LOCKS_EXCLUDED(mutex());
+  bool MustHold(const PeerBatch& batch) const ABSL_LOCKS_EXCLUDED(mutex());
+  bool IsBehind() const ABSL_LOCKS_EXCLUDED(mutex());
+  bool TakesNoData() const ABSL_LOCKS_EXCLUDED(mutex());
   // Takes the appends out of the batch.
   void Hold(PeerBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(handler_.turn());
 

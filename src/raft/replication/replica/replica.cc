@@ -42,7 +42,7 @@ Replica::Replica(Options options, StateMachine* machine, Recovery recovery)
     : options_(std::move(options)),
       directory_(std::move(recovery.directory)),
       start_(directory_->start()),
-      disk_(options_.file_system, options_.directory, options_.disk_reserve_bytes),
+      disk_(options_.file_system, options_.directory, options_.disk_reserve_bytes, options_.unflushed_bytes),
       shared_(&options_, recovery.state),
       membership_({.identity = options_.identity,
                    .members = options_.members,

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "cluster/health/fullest_disk.h"
 #include "common/base/progress.h"
 #include "common/base/units.h"
 #include "common/runtime/process.h"
@@ -71,7 +72,7 @@ std::string ShardLine(const v1::Shard& shard) {
     StrAppend(&line, ", changes kept ", FormatMillis(1000.0 * static_cast<double>(s.oplog_seconds())));
   }
   if (s.disk_total_bytes() > 0) {
-    const double full = 1 - static_cast<double>(s.disk_free_bytes()) / static_cast<double>(s.disk_total_bytes());
+    const double full = health::FullestDisk(s).Fullness();
     StrAppend(&line, ", disk ", absl::StrFormat("%.0f", 100 * full), " % full");
   }
   return line;
