@@ -1,6 +1,6 @@
 """Reads while a shard has no majority, is dead or is frozen."""
 import signal
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from typing import Any
 
 from pymongo import ReadPreference
@@ -139,3 +139,17 @@ def read_waits_for_a_frozen_shard(site: Site) -> None:
         assert [reads[0].result()["_id"], reads[1].result(), reads[2].result()] == [1, [0, 1, 2], 3]
     cluster.run("cluster", "kill", "s1-a")
     expect_code(6, orders.find_one)
+
+
+def snapshot_outlasts_a_short_silence(site: Site) -> None:
+    cluster, orders = interleaved(site, "_id", range(100, 200, 100))
+    orders.insert_many({"_id": number} for number in range(200))
+    shop = orders.database
+    cluster.run("cluster", "pause", "s2-a")
+    with shop.client.start_session(causal_consistency=False) as session, ThreadPoolExecutor() as threads:
+        find = threads.submit(shop.command, "find", "orders", batchSize=1, readConcern={"level": "snapshot"}, session=session)
+        wait([find], timeout=1.5)  # as long as an election
+        cluster.run("cluster", "resume", "s2-a")
+        cursor = find.result()["cursor"]
+        orders.delete_one({"_id": 150})
+        assert ids(shop.command("getMore", cursor["id"], collection="orders", session=session)["cursor"]["nextBatch"]) == [*range(1, 200)]

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "proxy/route/background_call.h"
+#include "proxy/route/leader_absence.h"
 #include "proxy/statement.h"
 
 namespace terrane::proxy {
@@ -12,10 +13,36 @@ namespace {
 // A round waits twice as long as the slowest shard has last needed, within these bounds.
 constexpr std::chrono::nanoseconds kShortestRound = std::chrono::milliseconds(250);
 constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
+constexpr std::chrono::milliseconds kBetweenRepeatedRounds(50);
 
 }  // namespace
 
 void ShardTimes::Ask(bool only_reads, Then then) {
+  if (!only_reads) return JoinRound(only_reads, std::move(then));
+  AskUntilAllAnswer(LeaderAbsence::kLongestElection / kBetweenRepeatedRounds, std::move(then));
+}
+
+void ShardTimes::AskUntilAllAnswer(int rounds_left, Then then) {
+  JoinRound(/*only_reads=*/true, [this, rounds_left, then = std::move(then)](const auto& times) {
+    if (rounds_left == 0 || !MissesShardOnlyLately(*times)) return then(times);
+    environment_.calls->timer->After(kBetweenRepeatedRounds,
+                                     [this, rounds_left, then] { AskUntilAllAnswer(rounds_left - 1, then); });
+  });
+}
+
+bool ShardTimes::MissesShardOnlyLately(const TimesOfShards& times) {
+  if (times.written_until.size() == times.map->shards().size()) return false;
+  const MonotonicTime lately = environment_.calls->clock->Now() - LeaderAbsence::kLongestElection;
+  const MutexLock lock(mutex_);
+  for (const auto& [name, endpoints] : times.map->shards()) {
+    // A later round may have heard it already.
+    const auto since = missed_since_.find(name);
+    if (!times.written_until.contains(name) && (since == missed_since_.end() || since->second > lately)) return true;
+  }
+  return false;
+}
+
+void ShardTimes::JoinRound(bool only_reads, Then then) {
   mutex_.lock();
   waiting_.push_back(std::move(then));
   only_reads_ = only_reads_ || only_reads;
@@ -76,6 +103,12 @@ void ShardTimes::EndRound(const std::shared_ptr<Round>& round) {
   if (running_ != round) return mutex_.unlock();
   running_ = nullptr;
   const auto times = std::make_shared<const TimesOfShards>(std::move(round->times));
+  const std::map<std::string, MonotonicTime> missed_before = std::exchange(missed_since_, {});
+  for (const auto& [name, endpoints] : times->map->shards()) {
+    if (times->written_until.contains(name)) continue;
+    const auto before = missed_before.find(name);
+    missed_since_[name] = before != missed_before.end() ? before->second : environment_.calls->clock->Now();
+  }
   const std::vector<Then> waiting = std::move(round->waiting);
   waiting_.empty() ? mutex_.unlock() : BeginRoundAndUnlock();
   for (const Then& then : waiting) then(times);

@@ -27,7 +27,8 @@ class ShardTimes {
 
   // `then` gets answers to questions that are sent after this call. A shard that falls silent delays one round. Later ones
   // do not wait for it until it has answered again.
-  // `only_reads`: as in v1::ShardTimeRequest.
+  // `only_reads`: as in v1::ShardTimeRequest. No driver begins such a read again, so it waits while a silent shard may still
+  // be electing a leader.
   void Ask(bool only_reads, Then then);
 
  private:
@@ -43,6 +44,9 @@ class ShardTimes {
     std::chrono::nanoseconds took{0};  // its last answer
   };
 
+  void JoinRound(bool only_reads, Then then);
+  void AskUntilAllAnswer(int rounds_left, Then then);
+  bool MissesShardOnlyLately(const TimesOfShards& times);
   void BeginRoundAndUnlock() ABSL_UNLOCK_FUNCTION(mutex_);
   void Answered(const std::shared_ptr<Round>& round, const std::string& shard, const absl::StatusOr<uint64_t>& time,
                 std::chrono::nanoseconds took);
@@ -55,6 +59,7 @@ class ShardTimes {
   std::vector<Then> waiting_ ABSL_GUARDED_BY(mutex_);  // for the next round
   bool only_reads_ ABSL_GUARDED_BY(mutex_) = false;    // one of them has asked for that
   std::map<std::string, Shard> shards_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, MonotonicTime> missed_since_ ABSL_GUARDED_BY(mutex_);  // the shards that the last round lacks
 };
 
 }  // namespace terrane::proxy
