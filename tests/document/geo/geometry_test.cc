@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <cmath>
 
+#include "document/extended_json.h"
 #include "document/geo/library.h"
 #include "document/geo/random_shapes.h"
 #include "document/search/geo_library.h"
@@ -83,6 +84,48 @@ TEST(GeoFormat, KeepsWhatRegionsMatchAndTheirCellsFindIt) {
     }
   }
   EXPECT_EQ(digest.value, 10509811133192651457U);
+}
+
+// Each of the next shapes got another result from other, equally accurate code for the function that its test names.
+uint64_t DigestOfPolygon(const Positions& ring) {
+  Digest digest;
+  digest.AddCells(CellsOf(PolygonOf({&ring, 1})));
+  return digest.value;
+}
+
+TEST(GeoFormat, DependsOnTheLastBitsOfEdgeOnFace) {
+  EXPECT_EQ(DigestOfPolygon({{81, 47}, {76.6666233888363, 49}, {75, 44}}), 2247357491556482462U);
+}
+
+TEST(GeoFormat, DependsOnTheLastBitsOfNormal) {
+  EXPECT_EQ(DigestOfPolygon({{68, 20}, {44, 36}, {46.0129714598638, 8}}), 14465092294564096913U);
+}
+
+TEST(GeoFormat, DependsOnTheLastBitsOfCut) {
+  const Positions ring{
+      {-26, -37}, {-22, -33}, {-27, -33}, {-29, -32}, {-31, -31}, {-33, -33}, {-38, -28.446947515124762},
+      {-38, -34}, {-40, -37}, {-41, -41}, {-35, -41}, {-33, -41}, {-31, -47}, {-28, -43},
+      {-24, -44}, {-24, -40}};
+  EXPECT_EQ(DigestOfPolygon(ring), 490438796352818008U);
+}
+
+// A square begins at the vertex [0, 0]. With its 11 short and 43 long edges, the tree divides it unless that vertex is inside.
+TEST(GeoFormat, DependsOnTheDirectionOfAside) {
+  Positions comb{{0, 0}};
+  for (int i = 0; i < 9; ++i) comb.push_back({1 + 0.25 * i, 8.5});
+  for (int i = 0; i < 22; ++i) {
+    comb.push_back({i == 0 ? 3.7 : 3.25 - 0.1 * i, 1.2});
+    comb.push_back({3.2 - 0.1 * i, -43});
+  }
+  comb.push_back({0.2, -1});
+  EXPECT_EQ(DigestOfPolygon(comb), 14196732286560983425U);
+}
+
+// The circle of a partial index ends on the equator.
+TEST(GeoFormat, DependsOnTheLastBitsOfSquaredChordTo) {
+  const auto json = [](std::string_view text) { return Value::Document(document::DocumentFromJson(text).value()); };
+  const auto circle = Library().parse_region("$geoWithin", json(R"({"$centerSphere": [[0, 8], 3.0019663134302466]})"));
+  EXPECT_TRUE(circle.value()->Matches(json(R"({"type": "LineString", "coordinates": [[161, 0], [-170, 0]]})")));
 }
 
 TEST(GeoCircles, HaveTheCellsOfTheirPointsInBothGrids) {

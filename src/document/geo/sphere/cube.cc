@@ -57,6 +57,8 @@ std::optional<Pair> PointOnFace(int face, const Point& point) {
   return seen.z > 0 ? std::optional(Pair{seen.x / seen.z, seen.y / seen.z}) : std::nullopt;
 }
 
+// Adapted from S2 (see NOTICE). Stored indexes depend on its exact arithmetic: if an edge leaves the face and passes the corner
+// of a square closely, the last bit decides whether that square is among the polygon's cells.
 std::optional<Segment> EdgeOnFace(int face, const Edge& edge, double margin) {
   std::optional<Pair> from = PointOnFace(face, edge.from), to = PointOnFace(face, edge.to);
   if (!from && !to) return std::nullopt;

@@ -17,6 +17,8 @@ double DifferenceOfProducts(double a, double b, double c, double d) {
   return std::fma(a, b, -rounded) - std::fma(c, d, -rounded);
 }
 
+// Adapted from S2 (see NOTICE). Stored indexes depend on its exact arithmetic: where an edge touches a circle that is larger
+// than a hemisphere, the last bit decides whether a partial index with $centerSphere has the document.
 double SquaredChordTo(const Point& point, const Edge& edge) {
   const Point to_start = edge.from - point, to_end = edge.to - point;
   const double to_ends = std::min(to_start.Squared(), to_end.Squared());
@@ -46,11 +48,14 @@ int Point::LongestAxis() const {
   return std::abs(y) >= std::abs(x) ? 1 : 0;
 }
 
+// Adapted from S2 (see NOTICE), with its constants. Stored indexes depend on this direction: it decides whether a polygon has a
+// vertex that is the corner of a square, and so whether the polygon's tree divides that square.
 Point Point::Aside() const {
   const int axis = LongestAxis();
   return Cross({axis == 1 ? 1 : 0.012, axis == 2 ? 1 : 0.0053, axis == 0 ? 1 : 0.00457}).Unit();
 }
 
+// Adapted from S2 (see NOTICE). Stored indexes depend on its exact arithmetic, through EdgeOnFace and SquaredChordTo.
 Point Edge::Normal() const {
   // Each way is accurate for results down to some length.
   constexpr double kLeastQuick = 4.00644e-15, kLeastWide = 5.0095e-19;

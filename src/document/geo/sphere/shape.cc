@@ -124,6 +124,9 @@ class Shape::TreeBuilder {
   }
 
   // Keeps what is above or below `middle`. Returns whether there is any.
+  //
+  // Adapted from S2 (see NOTICE). Stored indexes depend on its exact arithmetic: the last bit decides whether a node has an
+  // edge that passes its corner closely, and the cells of a polygon follow from its nodes.
   bool Cut(Piece* piece, int axis, double middle, bool keeps_higher) const {
     Box& box = piece->box;
     const double limit = keeps_higher ? middle - kNodeMargin : middle + kNodeMargin;
