@@ -286,6 +286,7 @@ std::string EncodeState(const State& state) {
     writer("name", name);
     VisitProgress(progress, writer);
     if (state.source != kMysql) VisitMongodbProgress(progress, writer);
+    if (!progress.renamed_to.empty()) writer("renamed_to", progress.renamed_to);
     collections.Add(writer.fields.Append("problems", problems));
   }
   StateWriter writer;
@@ -313,6 +314,7 @@ absl::StatusOr<State> DecodeState(std::string_view bson) {
     Progress& progress = state.collections[name];
     VisitProgress(progress, collection);
     if (state.source != kMysql) VisitMongodbProgress(progress, collection);
+    if (document::FindDirect(collection.fields, "renamed_to")) collection("renamed_to", progress.renamed_to);
     if (progress.step < Progress::Step::kRows || progress.step > Progress::Step::kDone) damaged = "step";
     for (const StateReader& stored : collection.List("problems")) {
       Problem problem;

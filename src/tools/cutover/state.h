@@ -58,10 +58,12 @@ struct Progress {
   bool more_problems = false;               // a pass must find them
 
   // Only for a MongoDB.
-  int64_t source_id = 0;             // changes when the collection is created anew there
-  bool was_empty = false;            // the closed side, when this pass began
-  std::vector<Range> ranges;         // of this step; empty: it has not begun
-  std::vector<std::string> indexes;  // the names of those that the open side has had
+  int64_t source_id = 0;      // changes when the collection is created anew there
+  bool was_empty = false;     // the closed side, when this pass began
+  std::vector<Range> ranges;  // of this step; empty: it has not begun
+  std::vector<std::string>
+      indexes;             // the names of those that the open side has had, while the closed side may have them
+  std::string renamed_to;  // the tool may have given the closed side's collection this name; empty: it has not
 
   void Restart(std::string why);
   // Lets a running pass end first, so that frequent reasons cannot keep it from its end.

@@ -40,6 +40,7 @@ class Mirror {
         obstacles_(*obstacles) {}
 
   absl::Status Run() {
+    TERRANE_RETURN_IF_ERROR(SettleRenames());
     TERRANE_RETURN_IF_ERROR(NameNewCollections());
     TERRANE_RETURN_IF_ERROR(FollowRenames());
     TERRANE_RETURN_IF_ERROR(DropCollections());
@@ -113,6 +114,23 @@ class Mirror {
     return found == origin_.catalog.end() ? nullptr : &found->first;
   }
 
+  // What the state knows of a collection must pass to its new name, also if the tool ends during the rename. Otherwise the
+  // tool would take the collection's indexes and shard key for the operator's. So the state announces each rename, and the
+  // target's catalog tells the outcome: the new name was free before.
+  absl::Status SettleRenames() {
+    bool has_settled = false;
+    for (auto& [name, progress] : state_.collections) {
+      const std::string to = std::exchange(progress.renamed_to, "");
+      if (to.empty()) continue;
+      has_settled = true;
+      if (target_.Find(to) == nullptr) continue;
+      parts_.tell(StrCat(name, " is now ", to));
+      Progress& next = state_.collections[to] = std::exchange(progress, {});
+      next.Restart("renamed");
+    }
+    return has_settled ? parts_.store() : absl::OkStatus();
+  }
+
   // Collections that have swapped their names are left to the passes.
   absl::Status FollowRenames() {
     for (auto& [name, progress] : state_.collections) {
@@ -120,18 +138,17 @@ class Mirror {
       if (old == nullptr || (same != nullptr && same->id == progress.*origin_id_)) continue;
       const std::string* const now = PresentName(progress.*origin_id_);
       if (now == nullptr || !state_.collections.contains(*now)) continue;
-      Progress& next = state_.collections[*now];
       if (const Schema* const replaced = target_.Find(*now)) {
-        if (PresentName(next.*origin_id_) != nullptr) continue;
+        if (PresentName(state_.collections[*now].*origin_id_) != nullptr) continue;
         TERRANE_RETURN_IF_ERROR(target_.side.Drop(*replaced));
       }
+      progress.renamed_to = *now;
+      TERRANE_RETURN_IF_ERROR(parts_.store());
       // After a refusal, the collection is copied anew.
       absl::Status renamed = target_.side.Rename(*old, *now);
       if (MayPass(renamed)) return renamed;
-      parts_.tell(StrCat(name, " is now ", *now));
-      next = std::exchange(progress, {});
-      next.Restart("renamed");
       TERRANE_RETURN_IF_ERROR(target_.Refresh());
+      TERRANE_RETURN_IF_ERROR(SettleRenames());
     }
     return absl::OkStatus();
   }
@@ -254,13 +271,17 @@ class Mirror {
     }
     std::vector<std::string> names;
     for (const v1::Index& index : from.indexes) names.push_back(index.name());
-    const bool has_new_names = std::exchange(progress->indexes, names) != names;
+    // A drop may have been refused, so a name stays until the target's catalog lacks it.
+    for (const v1::Index& index : steps.drops) {
+      if (std::ranges::count(names, index.name()) == 0) names.push_back(index.name());
+    }
+    progress->indexes = std::move(names);
     for (const v1::IndexChange& change : steps.changes)
       TERRANE_RETURN_IF_ERROR(Try(to.name, target_.side.ChangeIndex(to, change)).status());
     // One build after the documents is quicker than entries for each of them.
     if (steps.builds.empty() || (progress->step != Progress::Step::kDone && progress->reason == "first copy"))
       return absl::OkStatus();
-    if (has_new_names) TERRANE_RETURN_IF_ERROR(parts_.store());
+    TERRANE_RETURN_IF_ERROR(parts_.store());  // a later tool must know that these indexes are not the operator's
     TERRANE_ASSIGN_OR_RETURN(const bool has_begun, Try(to.name, target_.side.BuildIndexes(to, steps.builds)));
     if (!has_begun) return absl::OkStatus();
     for (const v1::Index& index : steps.builds) target_.begun_builds.insert(EntryOf(to, index));

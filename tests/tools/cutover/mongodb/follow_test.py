@@ -107,6 +107,37 @@ class Follow(MongodbCase):
         self.rig.source.blog.posts.insert_one({})
         self.rig.assert_equal()
 
+    def take_back_renames_after_a_kill(self, origin: Any, target: Any) -> None:
+        origin.accounts.insert_one({"name": "kept"})
+        origin.staging.create_index("seen", expireAfterSeconds=3600)
+        origin.command("collMod", "staging", validator={"seen": {"$exists": True}})
+        self.rig.assert_equal()
+        self.rig.stop()
+        origin.accounts.rename("previous")
+        origin.staging.rename("accounts")
+        # No round gets past the renames.
+        self.rig.root.admin.command("configureFailPoint", "failCommand", mode="alwaysOn",
+                                    data={"failCommands": ["find"], "namespace": "shop.previous", "blockConnection": True, "blockTimeMS": 3000})
+        self.rig.start()
+        wait_for(lambda: "staging" not in target.list_collection_names(), "the renames")
+        self.rig.stop(kill=True)
+        self.rig.root.admin.command("configureFailPoint", "failCommand", mode="off")
+        origin.accounts.rename("staging")
+        origin.previous.rename("accounts")
+        self.rig.start()
+        self.rig.assert_equal()
+
+    def test_follows_renames_that_are_taken_back(self) -> None:
+        self.theirs.first.insert_one({})
+        self.follow()
+        self.take_back_renames_after_a_kill(self.theirs, self.ours)
+
+    def test_copies_back_renames_that_are_taken_back(self) -> None:
+        self.theirs.first.insert_one({})
+        self.follow()
+        self.rig.cutover("switch")
+        self.take_back_renames_after_a_kill(self.ours, self.theirs)
+
     def test_resumes_the_copy_under_changes_when_killed(self) -> None:
         fill_orders(self.rig.root, 30_000, is_sharded=False)
         self.rig.write_plan(oplog_minutes=0)
