@@ -125,6 +125,12 @@ void NodeProblems::AddTo(v1::StatusResponse* response) const {
   google::protobuf::RepeatedPtrField<std::string> problems;
   for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index) {
     const v1::NodeInfo& info = *response->add_nodes() = survey_.infos[index];
+    if (survey_.infos.size() > 1 && survey_.snapshot.nodes[index].could_found && !info.retiring()) {
+      response->add_warnings(
+          StrCat("node ", info.number(), " at ", info.address(),
+                 " runs without --join, so it could found a second cluster if it lost its directory. ",
+                 "Start it with --join and the addresses of all nodes"));
+    }
     if (info.answers() && !missing_in_.contains(index)) {
       constexpr int64_t kLateHeartbeatsMs = 15'000;
       if (info.silent_ms() < kLateHeartbeatsMs) continue;

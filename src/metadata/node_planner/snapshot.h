@@ -25,10 +25,11 @@ struct Node {
   bool answers = true;
   std::chrono::milliseconds silent{0};
   bool retiring = false;
-  bool held = false;        // an operator may stop it, and it is not replaced meanwhile
-  bool stopping = false;    // its process is about to end
-  bool restarting = false;  // it was allowed to start again, and is not back yet
-  bool unsteady = false;    // it has returned from a long silence a short time ago
+  bool held = false;         // an operator may stop it, and it is not replaced meanwhile
+  bool stopping = false;     // its process is about to end
+  bool restarting = false;   // it was allowed to start again, and is not back yet
+  bool unsteady = false;     // it has returned from a long silence a short time ago
+  bool could_found = false;  // it runs without `join`
   // What its process runs. That follows the groups with a delay.
   bool runs_shard = false;
   bool runs_metadata = false;

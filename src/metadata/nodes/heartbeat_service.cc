@@ -93,7 +93,8 @@ class HeartbeatService final : public v1::NodeHeartbeats::CallbackService {
         node_.node_registry().Heard(record.id(),
                                     {.uptime = std::chrono::milliseconds(request.uptime_ms()),
                                      .stops = request.stops(),
-                                     .wants_restart = request.wants_restart()},
+                                     .wants_restart = request.wants_restart(),
+                                     .could_found = request.could_found()},
                                     node_.Read(ReplaceAfterOf));
     if (heard.is_news) loop_.Poke();
     response->set_may_restart(heard.may_restart);

@@ -25,6 +25,7 @@ NodeRegistry::Answer NodeRegistry::Heard(const std::string& id, const Heartbeat&
   report.heard = now;
   report.started = now - heartbeat.uptime;
   report.stops = heartbeat.stops;
+  report.could_found = heartbeat.could_found;
   report.wants_restart_since =
       heartbeat.wants_restart ? std::optional(report.wants_restart_since.value_or(now)) : std::nullopt;
   if (!heartbeat.wants_restart && !heartbeat.stops) report.may_restart_until = MonotonicTime(0);
@@ -52,6 +53,7 @@ std::chrono::milliseconds NodeRegistry::Describe(const std::string& id, node_pla
   node->answers = node->silent < kNodeSilence;
   node->stopping = report.stops && node->answers;
   node->restarting = now < report.may_restart_until;
+  node->could_found = report.could_found;
   node->unsteady = now < report.unsteady_until;
   if (report.wants_restart_since) node->wants_restart = WholeMillis(now - *report.wants_restart_since);
   return WholeMillis(now - report.started);

@@ -24,6 +24,7 @@ class NodeRegistry {
     std::chrono::milliseconds uptime{0};
     bool stops = false;
     bool wants_restart = false;
+    bool could_found = false;
   };
   struct Answer {
     MonotonicTime first_heard{0};  // by this leader
@@ -49,6 +50,7 @@ class NodeRegistry {
     MonotonicTime may_restart_until{0};
     std::optional<MonotonicTime> wants_restart_since;
     bool stops = false;
+    bool could_found = false;
   };
 
   Clock* const clock_;

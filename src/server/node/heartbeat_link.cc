@@ -16,6 +16,7 @@ HeartbeatLink::HeartbeatLink(const NodeOptions& options, std::vector<std::string
     : failure_domain_(options.shard_server.failure_domain),
       region_(options.shard_server.region),
       started_(options.started),
+      could_found_(options.join.empty() && !options.on_one_machine),
       pool_(channels),
       client_(std::make_unique<rpc::LeaderClient>(&pool_, std::move(metadata))) {}
 
@@ -25,6 +26,7 @@ absl::StatusOr<v1::NodeHeartbeatResponse> HeartbeatLink::Beat(const NodeFile& fi
                                                               std::chrono::milliseconds limit) {
   request.set_cluster(file.cluster);
   request.set_registered(file.registered);
+  request.set_could_found(could_found_);
   v1::NodeRecord& node = *request.mutable_node();
   node.set_id(file.id);
   node.set_number(file.number);

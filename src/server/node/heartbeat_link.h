@@ -36,6 +36,7 @@ class HeartbeatLink {
   const std::string failure_domain_;
   const std::string region_;
   const MonotonicTime started_;
+  const bool could_found_;
   rpc::ChannelPool pool_;
   const std::unique_ptr<rpc::LeaderClient> client_;
 };
