@@ -16,6 +16,8 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
   common.DefineRegion(&line);
   line.Add("metadata", &options.metadata, "Endpoints of the metadata service: host:port,...");
   line.Require("metadata");
+  line.Add("cluster", &options.cluster,
+           "Id of the cluster (terrane status --json shows it); empty: the first one that this directory has met");
   DefineProxyLimits(&line, &options);
   MongoPort mongo("off", std::move(gateway));
   mongo.Define(&line);

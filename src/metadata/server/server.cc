@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "common/limits/certificate_setting.h"
 #include "common/runtime/cluster_clock.h"
+#include "common/runtime/cluster_name.h"
 #include "common/runtime/end_refused.h"
 #include "common/runtime/logging.h"
 #include "metadata/node.h"
@@ -30,6 +31,7 @@
 #include "raft/replication/identity.h"
 #include "raft/replication/log_metrics.h"
 #include "raft/replication/planned_stop.h"
+#include "raft/replication/small_disk.h"
 #include "raft/replication/state_mark.h"
 #include "raft/replication/transport_switch.h"
 #include "raft/replication/unusable.h"
@@ -172,6 +174,7 @@ class Server final : public MetadataServer {
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
     log.why_set_aside = options_.damage;
+    replication::FitToDisk(&log);
     log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeMachine(&hybrid_, condition); };
     transport_ = replication::MakeGrpcTransport({.identity = log.identity,
                                                  .members = members,
@@ -210,10 +213,17 @@ class Server final : public MetadataServer {
                                                           .insecure = options_.insecure,
                                                           .introduction = "this is a metadata node; ask a proxy",
                                                           .hybrid_clock = &hybrid_,
-                                                          .listener = options_.listener},
+                                                          .listener = options_.listener,
+                                                          .cluster = [this] { return Cluster(); }},
                                                          services));
     node_->SetAddress(options_.advertise.empty() ? server_->address() : options_.advertise);
     return absl::OkStatus();
+  }
+
+  // The first leader names the cluster in the log.
+  std::string_view Cluster() {
+    if (cluster_.Get().empty()) cluster_.Learn(machine_->Read([](const State& state) { return state.cluster(); }));
+    return cluster_.Get();
   }
 
   void LinkClock() {
@@ -241,6 +251,7 @@ class Server final : public MetadataServer {
   rpc::ChannelPool pool_;
   // In the order of construction. Each object uses some of those before it.
   std::unique_ptr<MetadataStateMachine> machine_;
+  ClusterName cluster_;
   std::thread binder_;
   std::unique_ptr<Node> node_;
   std::unique_ptr<migration::ShardGateway> shards_;

@@ -82,6 +82,7 @@ std::unique_ptr<WatchHub::Subscription> MetadataStateMachine::Subscribe(Revision
   std::shared_lock lock(mutex_);
   auto snapshot = [this] {
     auto routes = std::make_shared<v1::WatchEvent>(state_.Routes());
+    routes->set_cluster(state_.cluster());
     if (decorate_) decorate_(routes.get());
     return routes;
   };
@@ -106,12 +107,17 @@ void MetadataStateMachine::PublishVolatile(v1::WatchEvent event) {
   // newest leader, and each event has the right revision.
   std::unique_lock lock(mutex_);
   event.set_revision(state_.revision().value());
+  event.set_cluster(state_.cluster());
   if (decorate_) decorate_(&event);
   hub_.PublishVolatile(std::make_shared<const v1::WatchEvent>(std::move(event)));
 }
 
 v1::WatchEvent MetadataStateMachine::Routes() const {
-  v1::WatchEvent routes = Read([](const State& state) { return state.Routes(); });
+  v1::WatchEvent routes = Read([](const State& state) {
+    v1::WatchEvent event = state.Routes();
+    event.set_cluster(state.cluster());
+    return event;
+  });
   if (decorate_) decorate_(&routes);
   return routes;
 }

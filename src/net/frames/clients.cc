@@ -144,7 +144,7 @@ void Clients::Connect(OfLoop* of, const std::string& endpoint) {
       auto connection = std::make_shared<ClientConnection>(of->loop, std::move(stream->value()), options_.hybrid_clock);
       connection->Open();
       ++server.connections_made;
-      if (!options_.cluster.empty()) connection->NameCluster(options_.cluster);
+      if (options_.cluster && !options_.cluster().empty()) connection->NameCluster(options_.cluster());
       server.leave = [connection] { connection->Close(); };
       server.peer = std::move(connection);
       server.host = addresses == nullptr ? "" : HostOf(address);

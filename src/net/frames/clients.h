@@ -49,7 +49,8 @@ class Clients final : public PeerFinder {
     std::function<std::string(std::string_view)> address_of;  // where an endpoint is; null: at itself
     // The methods of this process if the endpoint is its own and it serves already; else null. Null: it has none.
     std::function<const Methods*(std::string_view)> inside;
-    std::string cluster;  // nodes of another one refuse the calls; empty: not known
+    // Names the cluster for each new connection. Servers of another one refuse its calls. Null or empty: not known.
+    std::function<std::string_view()> cluster;
   };
   explicit Clients(Options options);
   ~Clients() override { Stop(); }

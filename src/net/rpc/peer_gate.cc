@@ -11,6 +11,8 @@ namespace {
 
 using frames::Holder;
 
+constexpr std::string_view kOtherCluster = "a node of another cluster has this address";
+
 constexpr unsigned BitOf(Holder holder) {
   return 1U << static_cast<unsigned>(holder);
 }
@@ -32,6 +34,7 @@ constexpr auto kInternalMethods = std::to_array<std::pair<std::string_view, unsi
     {"ShardAdmin/", kMetadataNodes | kShards},
     {"ShardExport/", kShards},
     {"ShardFiles/", kShards},
+    {"ShardTransactions/AskOutcome", kShards | kMetadataNodes},
     {"ShardTransactions/", kShards},
     {"ProcessReports/", kProxies},
     {"RaftTransport/Describe", kProxies | kMetadataNodes},
@@ -64,6 +67,14 @@ unsigned CallersOf(std::string_view method, Holder own) {
 }
 
 }  // namespace
+
+absl::Status OtherCluster() {
+  return NoConnection(kOtherCluster);
+}
+
+bool IsOtherCluster(const absl::Status& status) {
+  return absl::IsUnavailable(status) && MessageOf(status).find(kOtherCluster) != std::string_view::npos;
+}
 
 bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
   if (!origin.certificate) return admits_without_certificate_ || (own_ == Holder::kUnnamed && bindings_.admits_any());
@@ -99,8 +110,9 @@ absl::Status PeerGate::Enter(const frames::Arrival& arrival, frames::Call* call)
         origin.certificate ? StrCat("the certificate of a ", NameOf(origin.certificate->holder)) : "no certificate",
         "; applications and the terrane command talk to a proxy");
   }
-  if (!cluster_.empty() && !origin.cluster.empty() && origin.cluster != cluster_)
-    return NoConnection("a node of another cluster has this address");
+  if (const std::string_view cluster = cluster_ && !origin.cluster.empty() ? cluster_() : "";
+      !cluster.empty() && origin.cluster != cluster)
+    return OtherCluster();
   if (const std::string shard = shard_ && !origin.shard.empty() ? shard_() : "";
       !shard.empty() && origin.shard != shard)
     return NoConnection(StrCat("a replica of shard ", shard, " has this address"));

@@ -6,6 +6,7 @@
 
 #include <functional>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "net/frames/gate.h"
@@ -13,11 +14,16 @@
 
 namespace terrane::rpc {
 
+// The answer to a caller of another cluster. The caller takes it for a failed connection, and tries other addresses.
+absl::Status OtherCluster();
+bool IsOtherCluster(const absl::Status& status);
+
 class PeerGate final : public frames::Gate {
  public:
   // `own`: what the certificate of this process is for. The others are those of ServerOptions.
-  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications, std::string cluster = "",
-           std::function<std::string()> shard = nullptr, PeerBindings* bindings = &PeerBindings::OfProcess())
+  PeerGate(frames::Holder own, frames::Gate* next, bool serves_applications,
+           std::function<std::string_view()> cluster = nullptr, std::function<std::string()> shard = nullptr,
+           PeerBindings* bindings = &PeerBindings::OfProcess())
       : own_(own),
         next_(next),
         serves_applications_(serves_applications),
@@ -44,7 +50,7 @@ class PeerGate final : public frames::Gate {
   const frames::Holder own_;
   frames::Gate* const next_;
   const bool serves_applications_;
-  const std::string cluster_;
+  const std::function<std::string_view()> cluster_;
   const std::function<std::string()> shard_;
   PeerBindings& bindings_;
   bool admits_without_certificate_ = false;

@@ -11,6 +11,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -67,8 +68,8 @@ struct ServerOptions {
   bool starting = false;
   // The answer of the health service until SetServing.
   bool serving = true;
-  // Nodes of another cluster cannot connect. Empty: not known.
-  std::string cluster;
+  // Names the cluster of this process. Nodes and proxies of another one cannot connect. Null or empty: not known.
+  std::function<std::string_view()> cluster;
   // Names the shard of which this process has a replica now. Those who want another one cannot connect. Null or empty:
   // none, or not known.
   std::function<std::string()> shard;

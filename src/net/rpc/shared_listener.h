@@ -34,7 +34,7 @@ class SharedListener {
   // host:port on which the server listens, or will listen.
   const std::string& listens() const { return options_.address; }
   const std::string& address() const { return address_; }
-  const std::string& cluster() const { return options_.cluster; }
+  std::string cluster() const { return std::string(options_.cluster ? options_.cluster() : ""); }
 
   // For what the roles do on the threads of its frames.
   frames::Loops* loops() { return &loops_; }

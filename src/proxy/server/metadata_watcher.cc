@@ -2,6 +2,7 @@
 
 #include <atomic>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "common/base/random.h"
@@ -11,7 +12,9 @@
 #include "common/runtime/logging.h"
 #include "document/libraries.h"
 #include "net/rpc/peer_bindings.h"
+#include "net/rpc/peer_gate.h"
 #include "net/rpc/retry_policy.h"
+#include "proxy/server/own_cluster.h"
 #include "proxy/server/questions.h"
 #include "terrane/v1/metadata.stubs.h"
 
@@ -37,7 +40,9 @@ absl::Status Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint6
 
 }  // namespace
 
-void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level, Questions* questions) {
+void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level, Questions* questions,
+                            std::function<void()> on_away) {
+  on_away_ = std::move(on_away);
   questions_ = questions;
   endpoint_ = std::move(endpoint);
   feature_level_ = feature_level;
@@ -71,8 +76,10 @@ void MetadataWatcher::Refresh(MonotonicTime deadline, std::function<void(absl::S
   auto answer = [waiter](absl::Status status) {
     if (!waiter->answered.exchange(true)) std::exchange(waiter->then, nullptr)(std::move(status));
   };
-  const Timer::Id id = timer_->After(deadline - Clock::System()->Now(),
-                                     [answer] { answer(absl::DeadlineExceededError("no answer in time")); });
+  const Timer::Id id = timer_->After(deadline - Clock::System()->Now(), [this, answer] {
+    const absl::Status refusal = cluster_->LastRefusal();
+    answer(absl::DeadlineExceededError(refusal.ok() ? "no answer in time" : refusal.message()));
+  });
   Enqueue([this, id, answer](absl::Status status) {
     timer_->Cancel(id);
     answer(std::move(status));
@@ -101,6 +108,7 @@ void MetadataWatcher::RefreshIfIdle() {
 void MetadataWatcher::WatchLoop() {
   rpc::Backoff backoff(kReconnect);
   bool reported = false;
+  std::set<std::string> of_other_clusters;  // the endpoints that the log has named
   for (;;) {
     const std::string endpoint = client_->tracker().Current();
     const Revision before = table_->Get()->revision();
@@ -113,6 +121,12 @@ void MetadataWatcher::WatchLoop() {
     if (table_->Get()->revision() > before) {
       backoff = rpc::Backoff(kReconnect);
       reported = false;
+    }
+    if (!rpc::IsOtherCluster(status)) {
+      of_other_clusters.erase(endpoint);
+    } else if (of_other_clusters.insert(endpoint).second) {
+      LogError("proxy", "does not use the metadata service of another cluster",
+               {{"endpoint", endpoint}, {"status", cluster_->Explain(status)}});
     }
     if (!reported && backoff.attempts() >= 5) {
       LogWarn("proxy", "cannot get routes from the metadata service; using the known ones",
@@ -142,12 +156,19 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   request.set_feature_level(feature_level_);
   request.set_icu(document::IcuVersionOf(document::Libraries::kOwn));
   request.set_in_parts(true);
+  request.set_cluster(std::string(cluster_->Get()));
   request.set_answerer(questions_->name());
   const auto stub = v1::Metadata::NewStub(channel);
   const auto reader = stub->Watch(&context, request);
   v1::WatchEvent event;
   v1::WatchEvent earlier_parts;
+  absl::Status met;
   while (reader->Read(&event)) {
+    if (met.ok()) met = cluster_->Meet(event.cluster());
+    if (!met.ok()) {
+      context.TryCancel();
+      continue;
+    }
     if (event.has_question()) {
       questions_->Take(event.question());
       continue;
@@ -178,6 +199,7 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   std::lock_guard lock(mutex_);
   watch_context_ = nullptr;
   watched_.clear();
+  TERRANE_RETURN_IF_ERROR(met);
   return status.ok() ? Unavailable("the stream of routes ended") : status;
 }
 
@@ -186,7 +208,7 @@ void MetadataWatcher::RefreshLoop() {
   for (;;) {
     if (!wake_.wait_for(lock, kBetweenPings, [this] { return stopping_ || !waiting_.empty(); })) {
       lock.unlock();
-      const bool is_silent = StreamIsSilent();
+      const bool is_silent = is_away_ || StreamIsSilent();
       lock.lock();
       if (!is_silent) continue;
     }
@@ -207,7 +229,7 @@ bool MetadataWatcher::StreamIsSilent() {
   std::unique_lock lock(mutex_);
   const std::string endpoint = watched_;
   lock.unlock();
-  if (endpoint.empty()) return false;
+  if (endpoint.empty()) return true;
   const absl::Status answer = Confirm(*v1::Metadata::NewStub(client_->pool()->Get(endpoint)), "", 0);
   if (!rpc::NobodyAnswered(answer)) return false;
   client_->tracker().Failed(endpoint, answer);
@@ -217,14 +239,21 @@ bool MetadataWatcher::StreamIsSilent() {
 absl::Status MetadataWatcher::RefreshOnce() {
   v1::GetRoutesRequest request;
   request.set_watches(true);
+  request.set_cluster(std::string(cluster_->Get()));
   request.set_feature_level(feature_level_);
   v1::WatchEvent event;
-  const absl::Status status =
-      client_->Call(Clock::System()->Now() + kRefreshTimeout, [&](const auto& channel, grpc::ClientContext* context) {
-        event.Clear();
-        return v1::Metadata::NewStub(channel)->GetRoutes(context, request, &event);
-      });
-  if (!status.ok()) return status;
+  const auto ask = [&](const auto& channel, grpc::ClientContext* context) {
+    event.Clear();
+    return v1::Metadata::NewStub(channel)->GetRoutes(context, request, &event);
+  };
+  const MonotonicTime deadline = Clock::System()->Now() + kRefreshTimeout;
+  absl::Status status = client_->Call(deadline, ask);
+  // This process has stood still, so the silence says nothing about the service.
+  if (!status.ok() && Clock::System()->Now() > deadline + std::chrono::milliseconds(50))
+    status = client_->Call(Clock::System()->Now() + kRefreshTimeout, ask);
+  is_away_ = absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status);
+  if (is_away_) on_away_();
+  TERRANE_RETURN_IF_ERROR(cluster_->Explain(status.ok() ? cluster_->Meet(event.cluster()) : status));
   if (!event.on_stream()) {
     ClusterClock::OfProcess().AwaitFirstAnswer();
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();

@@ -4,6 +4,7 @@
 // A frozen leader breaks no stream. So the watcher pings it, and looks for another leader if it does not answer.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <functional>
 #include <mutex>
@@ -21,26 +22,36 @@
 
 namespace terrane::proxy {
 
+class OwnCluster;
 class Questions;
 
 // Thread-safe.
 class MetadataWatcher final : public RouteRefresher {
  public:
-  // `client`, `table` and `timer` must outlive this object. `on_nodes` gets the addresses of the metadata nodes when the
+  // The pointers must outlive this object. `on_nodes` gets the addresses of the metadata nodes when the
   // service names them, on the watcher's thread.
-  MetadataWatcher(rpc::LeaderClient* client, routing::RouteTable* table, access::UserDirectory* users,
-                  access::QueryBlocks* blocks, Timer* timer, std::function<void(std::vector<std::string>)> on_nodes)
-      : client_(client), table_(table), users_(users), blocks_(blocks), timer_(timer), on_nodes_(std::move(on_nodes)) {}
+  MetadataWatcher(rpc::LeaderClient* client, OwnCluster* cluster, routing::RouteTable* table,
+                  access::UserDirectory* users, access::QueryBlocks* blocks, Timer* timer,
+                  std::function<void(std::vector<std::string>)> on_nodes)
+      : client_(client),
+        cluster_(cluster),
+        table_(table),
+        users_(users),
+        blocks_(blocks),
+        timer_(timer),
+        on_nodes_(std::move(on_nodes)) {}
   // Calls Stop().
   ~MetadataWatcher() override;
 
   // Starts two threads. Call it once; requests wait until then. The metadata service learns the proxy's address and
-  // feature level. `questions` gets those of other proxies, until Stop.
-  void Start(std::string endpoint, uint32_t feature_level, Questions* questions);
+  // feature level. `questions` gets those of other proxies, until Stop. `on_away` is called after each refresh
+  // that finds no leader, and must not block.
+  void Start(std::string endpoint, uint32_t feature_level, Questions* questions, std::function<void()> on_away);
 
   // `then` is called on a thread of the watcher or timer.
   void Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) override;
   void RefreshIfIdle() override;
+  bool IsServiceAway() const override { return is_away_; }
 
   // Answers all waiting refreshes with CANCELLED. May be called twice.
   void Stop();
@@ -52,20 +63,23 @@ class MetadataWatcher final : public RouteRefresher {
   // Reads a stream until it breaks.
   absl::Status WatchOnce(const std::string& endpoint);
   void RefreshLoop();
-  // Whether the node that sends the stream leaves a ping unanswered.
+  // Whether there is no stream, or the node that sends it leaves a ping unanswered.
   bool StreamIsSilent();
   absl::Status RefreshOnce();
   bool Pause(std::chrono::nanoseconds pause);
 
   rpc::LeaderClient* const client_;
+  OwnCluster* const cluster_;
   routing::RouteTable* const table_;
   access::UserDirectory* const users_;  // gets each event before the table, so there are never routes without users
   access::QueryBlocks* const blocks_;   // gets each event before the users, because they let the first request in
   Timer* const timer_;
   const std::function<void(std::vector<std::string>)> on_nodes_;
-  std::string endpoint_;  // const after Start, like the next two
+  std::string endpoint_;  // const after Start, like the next three
   uint32_t feature_level_ = 0;
   Questions* questions_ = nullptr;
+  std::function<void()> on_away_;
+  std::atomic<bool> is_away_{false};
   std::mutex mutex_;
   std::condition_variable wake_;
   bool stopping_ = false;

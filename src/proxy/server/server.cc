@@ -21,6 +21,7 @@
 #include "net/rpc/address_map.h"
 #include "net/rpc/clock_link.h"
 #include "net/rpc/distances.h"
+#include "net/rpc/headers.h"
 #include "net/rpc/peer_bindings.h"
 #include "net/rpc/server.h"
 #include "net/rpc/shared_listener.h"
@@ -36,6 +37,7 @@
 #include "proxy/server/isolation_watch.h"
 #include "proxy/server/metadata_watcher.h"
 #include "proxy/server/open_doors.h"
+#include "proxy/server/own_cluster.h"
 #include "proxy/server/proxy_host.h"
 #include "proxy/server/questions.h"
 #include "proxy/server/recovery_service.h"
@@ -116,16 +118,16 @@ class ProxyServerImpl final : public ProxyServer {
     TERRANE_RETURN_IF_ERROR(options_.audited.Check());
     if (options_.audit_log.empty() && (options_.audited.logins || guard_.audits_access()))
       return InvalidArgument("audit-logins and audit-access need an audit-log, but that is off");
-    watcher_ =
-        std::make_unique<MetadataWatcher>(&metadata_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_,
-                                          [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
+    watcher_ = std::make_unique<MetadataWatcher>(
+        &metadata_, &cluster_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_,
+        [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
     if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
     frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
     TERRANE_ASSIGN_OR_RETURN(auto tls, rpc::TlsOfClient(options_.tls));
     frames::Clients::Options clients{
         .loops = loops, .hybrid_clock = &hybrid_, .tls = std::move(tls), .address_of = rpc::MappedAddress};
+    clients.cluster = [this] { return cluster_.Get(); };
     if (options_.listener != nullptr) {
-      clients.cluster = options_.listener->cluster();
       clients.inside = [listener = options_.listener](std::string_view endpoint) {
         return listener->MethodsAt(endpoint);
       };
@@ -159,7 +161,7 @@ class ProxyServerImpl final : public ProxyServer {
         .endpoint = server_->address(), .hybrid = &hybrid_, .pool = &metadata_pool_, .metadata = [this] {
           return metadata_endpoints_.All();
         }});
-    watcher_->Start(server_->address(), options_.feature_level, &questions_);
+    watcher_->Start(server_->address(), options_.feature_level, &questions_, [this] { isolation_.NoteSilence(); });
     return absl::OkStatus();
   }
 
@@ -187,6 +189,7 @@ class ProxyServerImpl final : public ProxyServer {
 
   absl::Status Ready() override {
     if (host_.table()->Get()->revision() > Revision(0)) return absl::OkStatus();
+    TERRANE_RETURN_IF_ERROR(cluster_.LastRefusal());
     return Unavailable("the proxy has no routes from the metadata service yet");
   }
 
@@ -229,6 +232,7 @@ class ProxyServerImpl final : public ProxyServer {
     changes_.Stop();
     workers_.Stop();
     admin_.Stop();
+    leases_.Stop();
     slow_.Stop();
     backup_jobs_.Stop();
   }
@@ -275,7 +279,8 @@ class ProxyServerImpl final : public ProxyServer {
     const auto run = [this, &request, response, done] {
       done(admin_calls_->Run(frames::Call(std::nullopt), "", request, response));
     };
-    if (!admin_.Post(run)) done(Unavailable("too many requests are waiting here; try again"));
+    Executor& workers = dynamic_cast<const v1::RenewStepRequest*>(&request) != nullptr ? leases_ : admin_;
+    if (!workers.Post(run)) done(Unavailable("too many requests are waiting here; try again"));
   }
 
   Protection ProtectionOf(const v1::StatusResponse& status) {
@@ -313,17 +318,26 @@ class ProxyServerImpl final : public ProxyServer {
   }
 
   rpc::ChannelOptions Channels() {
-    return {.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = options_.listener};
+    rpc::ChannelOptions channels{.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = options_.listener};
+    if (options_.listener != nullptr) return channels;  // the listener names the cluster
+    channels.add_headers = [this](std::multimap<std::string, std::string>* headers) {
+      if (!cluster_.Get().empty()) headers->emplace(rpc::kClusterKey, cluster_.Get());
+    };
+    return channels;
   }
 
   const ProxyServerOptions options_;
+  // A node keeps its cluster in its own file.
+  OwnCluster cluster_{options_.listener == nullptr ? options_.cluster : options_.listener->cluster(),
+                      options_.listener == nullptr ? options_.directory : std::filesystem::path()};
   HybridClock own_hybrid_{Clock::System()};
   // The greatest time that a client or shard has named.
   HybridClock& hybrid_ = options_.hybrid_clock != nullptr ? *options_.hybrid_clock : own_hybrid_;
   Timer timer_;
   Scheduler workers_;
   Executor admin_;
-  Executor slow_;  // for calls that read whole chunks
+  Executor leases_{"leases", 1};  // apart, so that slow calls end no step of this proxy
+  Executor slow_;                 // for calls that read whole chunks
   Executor backup_jobs_{"backup-jobs", kMostBackupJobs};
   KnownEndpoints metadata_endpoints_;
   rpc::ChannelPool metadata_pool_;

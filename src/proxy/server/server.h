@@ -27,7 +27,8 @@ struct Entrance;
 struct ProxyServerOptions {
   std::string listen = "127.0.0.1:0";      // port 0: any free port
   std::vector<std::string> metadata;       // endpoints of terrane-meta; at least one. The proxy learns of others
-  std::filesystem::path directory;         // where it remembers those; empty: nowhere
+  std::filesystem::path directory;         // where it remembers those, and its cluster; empty: nowhere
+  std::string cluster;                     // it uses no other one; empty: the first one that it meets
   uint32_t feature_level = kFeatureLevel;  // of this program; other values are for tests
   std::string region;                      // empty: unknown
   rpc::TlsFiles tls;

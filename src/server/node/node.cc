@@ -251,7 +251,7 @@ class NodeImpl final : public Node {
                            .introduction = "this node may be of an older version than its client",
                            .hybrid_clock = &hybrid_,
                            .counter = &requests_,
-                           .cluster = file_.cluster},
+                           .cluster = [cluster = file_.cluster] { return std::string_view(cluster); }},
         file_.address, ServicesOfRoles());
     peers_.Expect(file_.cluster, [this](const replication::ForeignCall& call) {
       if (started_ && !claimed_.exchange(true))

@@ -17,6 +17,7 @@ std::string GroupLink::KnownCluster() const {
 
 absl::Status GroupLink::Find() {
   cluster_ = KnownCluster();
+  name_.Learn(cluster_);
   if (cluster_.empty()) {
     return HasPeers() ? InvalidArgument("a group of several replicas needs --cluster") : absl::OkStatus();
   }
@@ -31,7 +32,8 @@ absl::Status GroupLink::Find() {
   return absl::OkStatus();
 }
 
-absl::Status GroupLink::Remember(const std::string& cluster) const {
+absl::Status GroupLink::Remember(const std::string& cluster) {
+  name_.Learn(cluster);
   return WriteFileDurably(ClusterFile(), cluster + "\n");
 }
 

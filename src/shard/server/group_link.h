@@ -7,6 +7,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/runtime/cluster_name.h"
 #include "raft/replication/grpc_transport.h"
 #include "raft/replication/replicated_log.h"
 #include "shard/server/server.h"
@@ -21,8 +22,8 @@ class GroupLink {
 
   // Finds out the cluster, and makes the transport if it is known. kInvalidArgument: there are peers, but no cluster.
   absl::Status Find();
-  // Writes the cluster to the directory, durably. It does not change what this object returns.
-  absl::Status Remember(const std::string& cluster) const;
+  // Writes the cluster to the directory, durably. Of what this object returns, only name() changes.
+  absl::Status Remember(const std::string& cluster);
 
   // Whether the options name other replicas.
   bool HasPeers() const { return options_.members.size() > 1 || options_.join; }
@@ -30,6 +31,8 @@ class GroupLink {
   // Empty if Find did not know it. The transport is then null.
   const std::string& cluster() const { return cluster_; }
   replication::GrpcTransport* transport() const { return transport_.get(); }
+  // The cluster of Find or Remember.
+  const ClusterName& name() const { return name_; }
 
  private:
   std::filesystem::path ClusterFile() const { return options_.directory / "cluster"; }
@@ -37,6 +40,7 @@ class GroupLink {
 
   const ShardServerOptions& options_;
   std::string cluster_;
+  ClusterName name_;
   std::unique_ptr<replication::GrpcTransport> transport_;
 };
 

@@ -272,7 +272,8 @@ class ShardServerImpl final : public ShardServer {
                                     .executors = &executors_,
                                     .pool = &pool_,
                                     .replica = &replica_,
-                                    .transfers = &transfers_}};
+                                    .transfers = &transfers_,
+                                    .cluster = &group_.name()}};
   std::optional<rpc::ClockLink> clock_link_;
   ClusterWatch watch_;
   Upkeep upkeep_;

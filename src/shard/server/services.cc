@@ -90,6 +90,7 @@ absl::Status Services::Listen(replication::GrpcTransport* transport, std::functi
                                    .loops = loops_.get(),
                                    .listener = options.listener,
                                    .gate = options.listener == nullptr ? &slow_requests_ : nullptr,
+                                   .cluster = [this] { return uses_.cluster->Get(); },
                                    .shard = [this] { return uses_.options->shard; }},
                                   services));
   return absl::OkStatus();

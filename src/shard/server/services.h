@@ -9,6 +9,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/hybrid_clock.h"
+#include "common/runtime/cluster_name.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/machine_cores.h"
 #include "migration/transfer/export_service.h"
@@ -49,6 +50,7 @@ class Services {
     rpc::ChannelPool* pool = nullptr;
     const LocalReplica* replica = nullptr;
     const Transfers* transfers = nullptr;
+    const ClusterName* cluster = nullptr;
   };
   explicit Services(const Uses& uses);
   ~Services();
