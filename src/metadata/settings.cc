@@ -208,6 +208,16 @@ absl::Status CheckMostCopies(const std::string& name, const std::string& value, 
                          " non-voters, and the limit is ", node_planner::kMostCopies, " copies");
 }
 
+absl::Status CheckOtherSettings(const v1::SetSettingRequest& request) {
+  const std::string group = request.name().substr(0, request.name().find('.') + 1);
+  for (const v1::SettingValue& other : request.others()) {
+    if ((group != "drivers." && group != "balancer.") || !other.name().starts_with(group))
+      return InvalidArgument("others: only settings that all begin with drivers. or with balancer. change together");
+    TERRANE_RETURN_IF_ERROR(Annotate(CheckSetting(other.name(), other.value()), "others"));
+  }
+  return absl::OkStatus();
+}
+
 std::vector<v1::SettingInfo> DescribeSettings(const std::map<std::string, std::string, std::less<>>& set) {
   std::vector<v1::SettingInfo> known;
   for (const Setting& setting : Settings()) {

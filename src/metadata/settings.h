@@ -15,6 +15,9 @@ namespace terrane::metadata {
 // setting (the message lists them), or the value is not allowed.
 absl::Status CheckSetting(const std::string& name, const std::string& value);
 
+// Checks `others` of a request. Only the settings drivers.* can change together, and those of balancer.*.
+absl::Status CheckOtherSettings(const v1::SetSettingRequest& request);
+
 // All settings by name; those for tests only if they are among `set`, which holds the values that were set.
 std::vector<v1::SettingInfo> DescribeSettings(const std::map<std::string, std::string, std::less<>>& set);
 

@@ -7,6 +7,7 @@
 #include "common/base/status.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
+#include "metadata/placement/zone_condition.h"
 #include "metadata/state/global_indexes.h"
 #include "metadata/state/resharding.h"
 
@@ -101,6 +102,7 @@ absl::StatusOr<v1::ConfigureBalancingResponse> SetBalancingOptions(Node& node,
     command.set_request_id(NewUniqueBytes());
     command.mutable_configure_balancing()->set_collection(request.collection());
     *command.mutable_configure_balancing()->mutable_options() = request.options();
+    PassOnExpectedZones(node, request, command.mutable_configure_balancing());
     // So no spread that was planned before follows this command.
     const std::unique_lock lock(node.sharding_mutex());
     TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());

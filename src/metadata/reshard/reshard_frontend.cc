@@ -10,6 +10,7 @@
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/catalog/index_frontend.h"
 #include "metadata/node.h"
+#include "metadata/placement/zone_condition.h"
 #include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/resharder.h"
 #include "metadata/state/resharding.h"
@@ -107,6 +108,7 @@ absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::Resha
   TERRANE_RETURN_IF_ERROR(
       node.Read([&](const State& state) { return CheckPlacesOfResharding(state, start.wanted()); }));
   TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), start.wanted().new_key()));
+  PassOnExpectedZones(node, request, &start);
   return CommitForResharding(node, request.name(), request.request_id(), std::move(command), deadline);
 }
 

@@ -10,8 +10,10 @@
 #include "metadata/placement/plan_report.h"
 #include "metadata/placement/shard_frontend.h"
 #include "metadata/placement/spreading.h"
+#include "metadata/placement/zone_condition.h"
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/zone_checks.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/placement.stubs.h"
 
@@ -26,26 +28,6 @@ absl::Status CheckZoneName(const std::string& name) {
   const auto fits = [](unsigned char c) { return absl::ascii_isalnum(c) || c == '-' || c == '_' || c == '.'; };
   if (!name.empty() && name.size() <= kMostBytesOfAZone && std::ranges::all_of(name, fits)) return absl::OkStatus();
   return InvalidArgument("the name of a zone has 1 to ", kMostBytesOfAZone, " ASCII letters, digits, - _ or .");
-}
-
-// Without those that drain.
-std::vector<std::string> ShardsOfZone(const State& state, const std::string& zone) {
-  std::vector<std::string> names;
-  for (const auto& [name, shard] : state.shards()) {
-    if (!shard.has_drain() && std::ranges::count(shard.tags(), zone) > 0) names.push_back(name);
-  }
-  return names;
-}
-
-absl::Status CheckMayLeave(const State& state, const std::string& shard, const std::string& zone) {
-  if (ShardsOfZone(state, zone) != std::vector{shard}) return absl::OkStatus();
-  for (const auto& [id, entry] : state.collections()) {
-    if (entry.record.state() == v1::Collection::DROPPING) continue;
-    if (std::ranges::count(entry.record.zones(), zone, &v1::Zone::name) == 0) continue;
-    return FailedPrecondition(shard, " is the last shard of zone ", zone, ", which has a range of ",
-                              entry.record.name(), ". First tag another shard, or unset the range (terrane zone list)");
-  }
-  return absl::OkStatus();
 }
 
 class PlacementService final : public v1::Placement::CallbackService {
@@ -197,12 +179,13 @@ class PlacementService final : public v1::Placement::CallbackService {
     const std::string& name = request.zone().name();
     if (!name.empty()) TERRANE_RETURN_IF_ERROR(CheckZoneName(name));
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
-    if (!name.empty() && node_.Read([&](const State& state) { return ShardsOfZone(state, name).empty(); }))
-      return FailedPrecondition("no shard is in zone ", name, ". First: terrane shard tag SHARD --add ", name);
+    TERRANE_RETURN_IF_ERROR(node_.Read([&](const State& state) { return CheckZoneHasShard(state, name); }));
     v1::MetadataCommand command;
     command.set_request_id(NewUniqueBytes());
     command.mutable_set_zone()->set_collection(request.collection());
     *command.mutable_set_zone()->mutable_zone() = request.zone();
+    command.mutable_set_zone()->set_needs_shard(node_.CheckLevel(kVersion03Level).ok());
+    PassOnExpectedZones(node_, request, command.mutable_set_zone());
     TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node_.Commit(std::move(command), deadline));
     v1::SetZoneResponse response;
     *response.mutable_collection() = result.collection();
@@ -218,13 +201,14 @@ class PlacementService final : public v1::Placement::CallbackService {
       if (std::ranges::count(request.add(), tag) > 0)
         return InvalidArgument("zone ", tag, " is both added and removed");
       TERRANE_RETURN_IF_ERROR(
-          node_.Read([&](const State& state) { return CheckMayLeave(state, request.shard(), tag); }));
+          node_.Read([&](const State& state) { return CheckMayLeaveZone(state, request.shard(), tag); }));
     }
     v1::MetadataCommand command;
     command.set_request_id(NewUniqueBytes());
     command.mutable_tag_shard()->set_name(request.shard());
     *command.mutable_tag_shard()->mutable_add() = request.add();
     *command.mutable_tag_shard()->mutable_remove() = request.remove();
+    command.mutable_tag_shard()->set_needs_shard(node_.CheckLevel(kVersion03Level).ok());
     TERRANE_RETURN_IF_ERROR(node_.Commit(std::move(command), deadline).status());
     return node_.Read([&](const State& state) {
       v1::TagShardResponse response;

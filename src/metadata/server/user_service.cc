@@ -92,6 +92,7 @@ class UserService final : public v1::Users::CallbackService {
       v1::MetadataCommand::UpdateUser& update = *command.mutable_update_user();
       update.set_needs_no_admin(node_.options().users_like_mongod);
       update.set_revoke_all(request->revoke_all());
+      update.set_may_lack_roles(request->may_lack_roles());
       *update.mutable_revoke() = request->revoke();
       *update.mutable_grant() = request->grant();
       TERRANE_RETURN_IF_ERROR(SetPartsOfUser(node_, *request, &update));

@@ -208,20 +208,22 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SetSetting& command) {
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " does not have the expected value"));
   }
-  if (state_.Setting(command.name()) == command.value()) return absl::OkStatus();
-  Change();
-  out_.settings = true;
-  if (command.name() == kCertificatesSetting)
-    out_.delta.set_certificates(command.value().empty() ? kAnyCertificates : command.value());
-  if (command.name() == kCompatibilitySetting)
-    out_.delta.set_compatibility(command.value().empty() ? kCompatibleWithVersion01 : command.value());
-  if (command.value().empty()) {
-    state_.settings_.erase(command.name());
-  } else {
-    state_.settings_[command.name()] = command.value();
-  }
-  if (IsRequestSetting(command.name())) *out_.delta.mutable_request_settings() = state_.SettingsForRequests();
-  if (command.name() == access::kSha1Setting) state_.WriteUsers(out_.delta.mutable_users());
+  const auto set = [this](const std::string& name, const std::string& value) {
+    if (state_.Setting(name) == value) return;
+    Change();
+    out_.settings = true;
+    if (name == kCertificatesSetting) out_.delta.set_certificates(value.empty() ? kAnyCertificates : value);
+    if (name == kCompatibilitySetting) out_.delta.set_compatibility(value.empty() ? kCompatibleWithVersion01 : value);
+    if (value.empty()) {
+      state_.settings_.erase(name);
+    } else {
+      state_.settings_[name] = value;
+    }
+    if (IsRequestSetting(name)) *out_.delta.mutable_request_settings() = state_.SettingsForRequests();
+    if (name == access::kSha1Setting) state_.WriteUsers(out_.delta.mutable_users());
+  };
+  set(command.name(), command.value());
+  for (const v1::SettingValue& other : command.others()) set(other.name(), other.value());
   return absl::OkStatus();
 }
 

@@ -1,7 +1,9 @@
 // Commands that merge and pin chunks, and that give ranges to zones.
 #include <algorithm>
 
+#include "cluster/routing/expected_zones.h"
 #include "metadata/state/transition.h"
+#include "metadata/state/zone_checks.h"
 
 namespace terrane::metadata {
 
@@ -120,6 +122,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::PinChunk& command) {
 absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureBalancing& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry* const entry, ReadyCollection(command.collection()));
   TERRANE_RETURN_IF_ERROR(RefuseView(entry->record, "be balanced"));
+  TERRANE_RETURN_IF_ERROR(CheckExpectedZones(entry->record, command));
+  if (command.has_expected_zones()) {
+    // A sharding that is under way has read the planned zones already. That of an empty collection ends in a moment.
+    TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(entry->record, "set its zones"));
+    if (ReplacementOf(entry->record.id()) != 0) return routing::ZonesHaveChanged(command.collection());
+  }
   Change();
   entry->record.mutable_balancing()->MergeFrom(command.options());
   if (const uint32_t replacement = ReplacementOf(entry->record.id()); replacement != 0)
@@ -131,6 +139,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureBalancing& co
 absl::Status Transition::Apply(const v1::MetadataCommand::SetZone& command) {
   TERRANE_ASSIGN_OR_RETURN(State::CollectionEntry * entry, ReadyCollection(command.collection()));
   v1::Collection& record = entry->record;
+  TERRANE_RETURN_IF_ERROR(CheckExpectedZones(record, command));
+  if (command.needs_shard()) TERRANE_RETURN_IF_ERROR(CheckZoneHasShard(state_, command.zone().name()));
   const KeyRange range = migration::FromProto(command.zone().range());
   if (range.Empty()) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,

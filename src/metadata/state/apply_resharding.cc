@@ -7,6 +7,7 @@
 #include "document/shard_key.h"
 #include "metadata/state/index_variants.h"
 #include "metadata/state/transition.h"
+#include "metadata/state/zone_checks.h"
 
 namespace terrane::metadata {
 namespace {
@@ -129,6 +130,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
     if (!is_under_way) out_.result.mutable_collection()->clear_resharding();
     return absl::OkStatus();
   }
+  TERRANE_RETURN_IF_ERROR(CheckExpectedZones(collection, command));
   TERRANE_RETURN_IF_ERROR(CheckMayReshard(collection));
   if (const absl::Status fits = CheckKindOfResharding(collection, wanted); !fits.ok())
     return Refuse(fits.code(), v1::ErrorDetail::UNKNOWN, std::string(MessageOf(fits)));

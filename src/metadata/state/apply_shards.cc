@@ -3,6 +3,7 @@
 #include <set>
 
 #include "metadata/state/transition.h"
+#include "metadata/state/zone_checks.h"
 
 namespace terrane::metadata {
 namespace {
@@ -27,7 +28,10 @@ absl::StatusOr<v1::Shard*> Transition::LiveShard(const std::string& name) {
 absl::Status Transition::Apply(const v1::MetadataCommand::TagShard& command) {
   TERRANE_ASSIGN_OR_RETURN(v1::Shard* const shard, LiveShard(command.name()));
   std::set<std::string> tags(shard->tags().begin(), shard->tags().end());
-  for (const std::string& tag : command.remove()) tags.erase(tag);
+  for (const std::string& tag : command.remove()) {
+    if (command.needs_shard()) TERRANE_RETURN_IF_ERROR(CheckMayLeaveZone(state_, command.name(), tag));
+    tags.erase(tag);
+  }
   tags.insert(command.add().begin(), command.add().end());
   if (tags.size() > kMostTags) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,

@@ -77,7 +77,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::UpdateUser& command) {
   TERRANE_ASSIGN_OR_RETURN(const v1::User* const known, FindUser(command.name(), command.database()));
   const v1::User& before = *known;
   for (const v1::UserRole& role : command.revoke()) {
-    if (HasRole(before.roles(), role)) continue;
+    if (command.may_lack_roles() || HasRole(before.roles(), role)) continue;
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat("user ", before.name(), " does not have the role ", access::RoleText(role), ", but ",
                          access::RolesText(before.roles())));

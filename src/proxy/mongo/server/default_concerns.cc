@@ -4,6 +4,7 @@
 #include "common/limits/request_settings.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/catalog/collection_kinds.h"
+#include "proxy/mongo/cluster_settings.h"
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/concerns.h"
 
@@ -91,13 +92,8 @@ Task SetDefaultRwConcern(Command& command) {
   if (settings.empty())
     co_return Error(Code::kBadValue, "setDefaultRWConcern needs defaultReadConcern or defaultWriteConcern");
   TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, command.name));
-  for (const auto& setting : settings) {
-    v1::SetSettingRequest request;
-    v1::SetSettingResponse response;
-    request.set_name(setting.first);
-    request.set_value(setting.second);
-    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
-  }
+  const std::optional<std::string> any_value;
+  TERRANE_CO_RETURN_IF_ERROR(co_await ChangeSettings(command, settings, any_value));
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   AnswerWithDefaultConcerns(command);
   co_return absl::OkStatus();

@@ -4,6 +4,7 @@
 
 #include "document/update/update_request.h"
 #include "proxy/mongo/admin.h"
+#include "proxy/mongo/cluster_settings.h"
 #include "proxy/mongo/read/local_pipeline.h"
 #include "proxy/mongo/sharding/balancer_documents.h"
 #include "proxy/mongo/sharding/config_collections.h"
@@ -20,8 +21,10 @@ ValueView IdOfConfig(std::string_view bson) {
   return FindDirect(bson, "_id").value_or(ValueView());
 }
 
-// The right to write into all databases is not enough for this.
-Task StoreConfig(Command& command, std::string_view before, std::string_view after) {
+// The right to write into all databases is not enough for this. `read`, unless it is null, has the settings from which
+// `before` was made. kAborted: they have changed since.
+Task StoreConfig(Command& command, std::string_view before, std::string_view after,
+                 const v1::ListSettingsResponse* read) {
   if (!WritesSettings(command)) {
     const std::string name(IdOfConfig(before).AsString());
     TERRANE_CO_RETURN_IF_ERROR(command.Require(access::Need::On(name, access::action::kMoveChunk)));
@@ -30,14 +33,12 @@ Task StoreConfig(Command& command, std::string_view before, std::string_view aft
   }
   TERRANE_CO_RETURN_IF_ERROR(command.Require({access::action::kSetSetting}));
   TERRANE_CO_ASSIGN_OR_RETURN(const SettingChanges changes, ChangesOfSettings(before, after));
-  for (const auto& change : changes) {
-    v1::SetSettingRequest request;
-    v1::SetSettingResponse response;
-    request.set_name(change.first);
-    request.set_value(change.second);
-    TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, request, &response));
+  std::optional<std::string> expected;
+  if (read != nullptr && !changes.empty()) {
+    const auto found = read->settings().find(changes.front().first);
+    expected = found == read->settings().end() ? "" : found->second;
   }
-  co_return absl::OkStatus();
+  co_return co_await ChangeSettings(command, changes, expected);
 }
 
 Task InsertConfig(Command& command, std::string_view inserted) {
@@ -48,7 +49,7 @@ Task InsertConfig(Command& command, std::string_view inserted) {
     if (document::Equal(IdOfConfig(one), IdOfConfig(inserted)))
       co_return Error(Code::kDuplicateKey, "config.settings has '", IdOfConfig(one).AsString(), "' already; update it");
   }
-  co_return co_await StoreConfig(command, "", inserted);
+  co_return co_await StoreConfig(command, "", inserted, nullptr);
 }
 
 // The balancer also moves unsharded collections. So an update reaches one by its name, although it is not listed.
@@ -70,6 +71,10 @@ Task UpdateConfig(Command& command, const v1::BulkOperation& statement, size_t i
   TERRANE_CO_ASSIGN_OR_RETURN(const document::Update update,
                               statement.has_update() ? document::ParseUpdateRequest(statement.update().update())
                                                      : document::Update::Parse(statement.replace().replacement()));
+  // Before the documents, so that a change between the two reads counts as a conflict.
+  v1::ListSettingsRequest listing;
+  v1::ListSettingsResponse settings;
+  if (WritesSettings(command)) TERRANE_CO_RETURN_IF_ERROR(co_await CallAdmin(command, listing, &settings));
   Documents matches;
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadUpdatedConfig(command, filter, &matches));
   TERRANE_CO_RETURN_IF_ERROR(KeepMatches(selection, &matches));
@@ -84,7 +89,8 @@ Task UpdateConfig(Command& command, const v1::BulkOperation& statement, size_t i
   for (const std::string& before : matches) {
     TERRANE_CO_ASSIGN_OR_RETURN(const std::string after, update.Apply(before));
     if (after == before) continue;
-    TERRANE_CO_RETURN_IF_ERROR(co_await StoreConfig(command, before, after));
+    // The caller can repeat the update only as long as it has changed nothing.
+    TERRANE_CO_RETURN_IF_ERROR(co_await StoreConfig(command, before, after, modified == 0 ? &settings : nullptr));
     ++modified;
   }
   tally->CountUpdate(index, std::ssize(matches), modified, "");
@@ -117,6 +123,8 @@ Task WriteConfig(Command& command, const Writes& writes, WriteTally* tally) {
       if (status.ok()) tally->CountInserts(1);
     } else {
       status = co_await UpdateConfig(command, statement, i, tally);
+      while (absl::IsAborted(status) && WritesSettings(command))  // another command was faster
+        status = co_await UpdateConfig(command, statement, i, tally);
     }
     if (absl::IsPermissionDenied(status) || IsRetryable(CodeOf(status))) co_return status;
     if (!status.ok()) tally->Fail(i, status);

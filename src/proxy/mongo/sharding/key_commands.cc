@@ -1,6 +1,7 @@
 // shardCollection, reshardCollection and refineCollectionShardKey.
 #include <algorithm>
 
+#include "cluster/routing/expected_zones.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/catalog/collection_kinds.h"
 #include "proxy/mongo/catalog/id_index.h"
@@ -79,15 +80,15 @@ Task ShardIntoZones(Command& command, const v1::Collection& record, v1::ReshardR
   co_return co_await ConfigureBalancing(command, command.collection, options);
 }
 
-Task CreateOrShard(Command& command, v1::CreateCollectionRequest& create) {
+// The error is routing::ZonesHaveChanged if it must begin again.
+Task ShardExisting(Command& command, const v1::CreateCollectionRequest& create) {
   v1::CreateCollectionResponse response;
-  const absl::Status created = co_await ChangeCollections(command, create, &response);
-  if (!absl::IsAlreadyExists(created)) co_return created;
   v1::ReshardRequest reshard;
   reshard.set_shard_key(create.shard_key());
   reshard.set_chunks(create.chunks());
   v1::Collection record;
   TERRANE_CO_RETURN_IF_ERROR(co_await FetchRecord(command, &record));
+  *reshard.mutable_expected_zones() = routing::ExpectedZonesOf(record);
   if (LooksUnsharded(record) && !record.balancing().planned_zones().empty())
     co_return co_await ShardIntoZones(command, record, reshard);
   // Drivers differ in the types of numbers.
@@ -98,12 +99,25 @@ Task CreateOrShard(Command& command, v1::CreateCollectionRequest& create) {
   shard.set_name(create.name());
   shard.set_shard_key(create.shard_key());
   shard.set_chunks(create.chunks());
+  *shard.mutable_expected_zones() = reshard.expected_zones();
   const absl::Status sharded = co_await ChangeCollections(command, shard, &response);
+  if (routing::IsChangeOfZones(sharded)) co_return sharded;
   if (!absl::IsFailedPrecondition(sharded) && !absl::IsAborted(sharded)) co_return sharded;
   // It has documents or indexes.
   TERRANE_CO_RETURN_IF_ERROR(co_await RefreshRoutes(command));
   if (IsKnownAsSharded(command)) co_return sharded;
   co_return co_await RunResharding(command, reshard);
+}
+
+Task CreateOrShard(Command& command, v1::CreateCollectionRequest& create) {
+  v1::CreateCollectionResponse response;
+  const absl::Status created = co_await ChangeCollections(command, create, &response);
+  if (!absl::IsAlreadyExists(created)) co_return created;
+  while (true) {
+    const absl::Status sharded = co_await ShardExisting(command, create);
+    if (!routing::IsChangeOfZones(sharded)) co_return sharded;
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+  }
 }
 
 // A collection that exists must be this time series, or be empty.

@@ -1,4 +1,5 @@
 // addShardToZone, removeShardFromZone and updateZoneKeyRange.
+#include "cluster/routing/expected_zones.h"
 #include "cluster/routing/range_proto.h"
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/catalog/collection_kinds.h"
@@ -30,6 +31,7 @@ Task ChangeZoneOfSharded(Command& command, const v1::Collection& record, const Z
   v1::SetZoneRequest request;
   v1::SetZoneResponse response;
   request.set_collection(command.collection);
+  *request.mutable_expected_zones() = routing::ExpectedZonesOf(record);
   TERRANE_CO_ASSIGN_OR_RETURN(*request.mutable_zone(), EncodeZone(pattern, change));
   // The admin API would cut the other ranges to fit.
   TERRANE_CO_RETURN_IF_ERROR(ChangeZoneRanges(ShowZone(pattern, request.zone()), &ranges));
@@ -39,7 +41,8 @@ Task ChangeZoneOfSharded(Command& command, const v1::Collection& record, const Z
   co_return co_await UnpinChunksIn(command, keys);
 }
 
-Task ChangeZoneOfCollection(Command& command, const ZoneRange& change) {
+// The error is routing::ZonesHaveChanged if the change must begin again.
+Task TryZoneChange(Command& command, const ZoneRange& change) {
   v1::Collection record;
   const absl::Status found = co_await FetchRecord(command, &record);
   if (!found.ok() && !IsMissingCollection(found)) co_return found;
@@ -49,11 +52,23 @@ Task ChangeZoneOfCollection(Command& command, const ZoneRange& change) {
   std::shared_ptr<const proxy::OpenCollection> collection;
   TERRANE_CO_RETURN_IF_ERROR(co_await Open(command, IfMissing::kCreate, &collection));
   TERRANE_CO_RETURN_IF_ERROR(RefuseView(command));
-  TERRANE_CO_ASSIGN_OR_RETURN(ZoneRanges ranges, ReadZoneRanges(record.balancing().planned_zones()));
+  if (!found.ok()) co_return routing::ZonesHaveChanged(command.collection);
+  TERRANE_CO_ASSIGN_OR_RETURN(ZoneRanges ranges, ZoneRangesOf(record));
   TERRANE_CO_RETURN_IF_ERROR(ChangeZoneRanges(change, &ranges));
-  v1::BalancingOptions options;
-  options.set_planned_zones(WriteZoneRanges(ranges));
-  co_return co_await ConfigureBalancing(command, command.collection, options);
+  v1::ConfigureBalancingRequest request;
+  v1::ConfigureBalancingResponse response;
+  request.set_collection(command.collection);
+  request.mutable_options()->set_planned_zones(WriteZoneRanges(ranges));
+  *request.mutable_expected_zones() = routing::ExpectedZonesOf(record);
+  co_return co_await CallAdmin(command, request, &response);
+}
+
+Task ChangeZoneOfCollection(Command& command, const ZoneRange& change) {
+  while (true) {
+    const absl::Status status = co_await TryZoneChange(command, change);
+    if (!routing::IsChangeOfZones(status)) co_return status;
+    TERRANE_CO_RETURN_IF_ERROR(co_await command.PauseBeforeAskingAgain());
+  }
 }
 
 }  // namespace

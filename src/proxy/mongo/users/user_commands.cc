@@ -88,14 +88,19 @@ Task ChangeUserAndPassword(Command& command, Request& request) {
 }
 
 // To MongoDB it is no mistake to revoke a role that the user lacks, as long as the role exists.
-absl::Status KeepHeldRoles(const Command& command, const v1::User& user, access::Roles* roles) {
+absl::Status AllowLackingRoles(const Command& command, const v1::User& user, v1::UpdateUserRequest* request) {
+  access::Roles* const roles = request->mutable_revoke();
   const auto custom = command.shared.proxy.guard->users().custom_roles();
   for (const v1::UserRole& role : *roles) {
     if (access::FindBuiltIn(role) == nullptr && !access::IsShardingRole(role) &&
         !custom->contains({role.database(), role.name()}))
       return Error(Code::kRoleNotFound, "no role ", access::RoleText(role));
   }
-  const auto is_lacking = [&user](const v1::UserRole& role) { return !access::HasRole(user.roles(), role); };
+  // The user may gain or lose roles meanwhile, so the metadata service decides where it can.
+  request->set_may_lack_roles(command.shared.proxy.guard->users().feature_level() >= kVersion03Level);
+  const auto is_lacking = [&](const v1::UserRole& role) {
+    return !access::HasRole(user.roles(), role) && (!request->may_lack_roles() || access::IsShardingRole(role));
+  };
   roles->erase(std::remove_if(roles->begin(), roles->end(), is_lacking), roles->end());
   return absl::OkStatus();
 }
@@ -165,7 +170,7 @@ Task RevokeRolesFromUser(Command& command) {
   if (account != nullptr && command.FollowsMongoDb()) {
     TERRANE_CO_RETURN_IF_ERROR(command.arguments.Finish());
     TERRANE_CO_RETURN_IF_ERROR(command.RequireForContent(request));
-    TERRANE_CO_RETURN_IF_ERROR(KeepHeldRoles(command, account->user, request.mutable_revoke()));
+    TERRANE_CO_RETURN_IF_ERROR(AllowLackingRoles(command, account->user, &request));
     if (request.revoke().empty()) co_return absl::OkStatus();
   }
   co_return co_await ChangeUser(command, request);

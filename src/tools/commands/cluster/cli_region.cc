@@ -121,16 +121,29 @@ absl::Status CheckMayLead(const std::string& region, const v1::ListNodesResponse
                                                            : "its nodes are silent, retire, or are under maintenance");
 }
 
+// Puts the region before the other preferred ones. kAborted: another command has changed them meanwhile.
+absl::Status PreferRegion(Cli& cli, client::Client& client, const std::string& region, v1::ListNodesResponse* list) {
+  TERRANE_ASSIGN_OR_RETURN(v1::ListSettingsResponse before, client.ListSettings(cli.Call()));
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListNodesRequest(), list, cli.Call()));
+  TERRANE_RETURN_IF_ERROR(CheckMayLead(region, *list));
+  std::vector<std::string> preferred = {region};
+  std::ranges::remove_copy(list->preferred_regions(), std::back_inserter(preferred), region);
+  v1::SetSettingRequest request;
+  v1::SetSettingResponse response;
+  request.set_name("regions.preferred");
+  request.set_value(absl::StrJoin(preferred, ","));
+  request.set_expected((*before.mutable_settings())[request.name()]);
+  return client.Administer(request, &response, cli.Call());
+}
+
 absl::StatusOr<int> ShiftLeaders(Cli& cli, const RegionOptions& options) {
   const std::string& region = options.region;
   TERRANE_RETURN_IF_ERROR(Annotate(CheckRegionName(region), "region"));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::ListNodesResponse list;
-  TERRANE_RETURN_IF_ERROR(client->Administer(v1::ListNodesRequest(), &list, cli.Call()));
-  TERRANE_RETURN_IF_ERROR(CheckMayLead(region, list));
-  std::vector<std::string> preferred = {region};
-  std::ranges::remove_copy(list.preferred_regions(), std::back_inserter(preferred), region);
-  TERRANE_RETURN_IF_ERROR(client->SetSetting("regions.preferred", absl::StrJoin(preferred, ","), cli.Call()));
+  absl::Status preferred = PreferRegion(cli, *client, region, &list);
+  while (absl::IsAborted(preferred)) preferred = PreferRegion(cli, *client, region, &list);
+  TERRANE_RETURN_IF_ERROR(preferred);
   const auto began = std::chrono::steady_clock::now();
   const auto passed = [began] { return std::chrono::steady_clock::now() - began; };
   const InterruptWatch watch;
