@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/limits/feature_level.h"
 #include "migration/ownership/convert.h"
 #include "net/rpc/transaction_errors.h"
 #include "simulation/system.h"
@@ -18,8 +19,13 @@ constexpr int kTransactionClients = 3;
 // Runs one transaction at a time, and asks until it knows the outcome. Some of its questions are answered much later.
 class TransactionClient {
  public:
-  TransactionClient(SimulatedSystem* system, TransactionLedger* ledger, int number, char busy_group)
-      : system_(*system), world_(system->world), ledger_(*ledger), busy_group_(busy_group) {
+  TransactionClient(SimulatedSystem* system, TransactionLedger* ledger, int number, char busy_group,
+                    const bool* needs_no_token)
+      : system_(*system),
+        world_(system->world),
+        ledger_(*ledger),
+        needs_no_token_(*needs_no_token),
+        busy_group_(busy_group) {
     id_.set_session(StrCat("session", number, "        ").substr(0, 16));
   }
 
@@ -57,6 +63,7 @@ class TransactionClient {
   struct Run {
     TransactionRecord* record = nullptr;
     Proxy* proxy = nullptr;  // gets the statements
+    bool sends_token = true;
     std::string token;
   };
   static constexpr Time kTimeout = 2s;
@@ -75,7 +82,7 @@ class TransactionClient {
     for (Statement& statement : plan_.statements) {
       if (statement.kind == Statement::Kind::kAppend) statement.value = static_cast<int64_t>(++system_.next_value);
     }
-    const Run run{current_, proxy};
+    const Run run{current_, proxy, !needs_no_token_ || world_.Chance(200)};
     locks_ = world_.Chance(400);
     if (plan_.form == Form::kTransaction) return RunStatement(run);
     if (!plan_.statements.front().writes()) return ReadPlainly(run);
@@ -118,9 +125,24 @@ class TransactionClient {
     }
     Commit(run, run.proxy);
     if (run.token.empty()) return;  // nobody stores the outcome of a transaction that has only read
+    if (!run.sends_token && system_.faults && run.proxy->alive() && world_.Chance(40)) {
+      world_.Probe("proxy stopped during a commit without a token");
+      Within(2ms, [this, run] { run.proxy->Pause(world_.now() + world_.Between(50ms, 1500ms)); });
+      Within(20ms, [this, run] { Commit(run, system_.AnyProxy()); });
+    }
+    if (!run.sends_token && world_.Chance(50)) Within(10ms, [this, run] { AbortLate(run); });
     SometimesRepeat([this, run] {
       if (run.record == current_) world_.Probe("two commits at once");
       Commit(run, world_.Chance(300) ? run.proxy : system_.AnyProxy());
+    });
+  }
+
+  void AbortLate(const Run& run) {
+    v1::AbortRequest request;
+    *request.mutable_transaction() = run.record->id;
+    system_.AskProxy(system_.AnyProxy(), request, kTimeout, [this, run](const Answer& answer) {
+      if (answer.ok() || rpc::MayRunAgain(answer.status()))
+        End(run, TransactionOutcome::kAborted, "transaction aborted by its client");
     });
   }
 
@@ -136,9 +158,13 @@ class TransactionClient {
   void Commit(const Run& run, Proxy* proxy) {
     v1::CommitRequest request;
     *request.mutable_transaction() = run.record->id;
-    request.set_recovery_token(run.token);
+    if (run.sends_token) request.set_recovery_token(run.token);
     system_.AskProxy(proxy, request, SomeTimeout(), [this, run, proxy](const Answer& answer) {
-      if (rpc::IsUnanswered(answer.status())) return AskAgain(run, [this, run] { Commit(run, system_.AnyProxy()); });
+      // A proxy demands the token until it has heard of the upgrade.
+      if (rpc::IsUnanswered(answer.status()) || (!run.sends_token && absl::IsInvalidArgument(answer.status())))
+        return AskAgain(run, [this, run] { Commit(run, system_.AnyProxy()); });
+      if (!run.sends_token && !run.token.empty() && proxy != run.proxy)
+        world_.Probe(answer.ok() ? "commit found without a token" : "abort found without a token");
       if (rpc::ReasonOf(answer.status()) == v1::ErrorDetail::OUTCOME_FORGOTTEN && system_.outcomes_expire) {
         world_.Probe("outcome forgotten");
         return End(run, TransactionOutcome::kUnknown, "transaction ended with unknown outcome");
@@ -235,6 +261,7 @@ class TransactionClient {
   SimulatedSystem& system_;
   World& world_;
   TransactionLedger& ledger_;
+  const bool& needs_no_token_;
   const char busy_group_;
   v1::RetryId id_;  // this field and the next two: of the last transaction
   TransactionPlan plan_;
@@ -252,9 +279,15 @@ TransactionWorkload::~TransactionWorkload() = default;
 void TransactionWorkload::Start() {
   const char busy_group = kDocumentGroups[system_.world.random().Below(kDocumentGroups.size())];
   for (int number = 0; number < kTransactionClients; ++number) {
-    clients_.push_back(std::make_unique<TransactionClient>(&system_, ledger_.get(), number, busy_group));
+    clients_.push_back(
+        std::make_unique<TransactionClient>(&system_, ledger_.get(), number, busy_group, &needs_no_token_));
     clients_.back()->Next();
   }
+  // Without a token, nothing tells that a transaction is older than its outcome's life.
+  if (system_.outcomes_expire || system_.world.Chance(400)) return;
+  v1::MetadataCommand raise;
+  raise.mutable_raise_level()->set_level(kFeatureLevel);
+  system_.AskMetadata(raise, [this](const v1::CommandResult&) { needs_no_token_ = true; });
 }
 
 void TransactionWorkload::Applied(const std::string& shard, const v1::ShardEntry& entry) {
@@ -266,7 +299,9 @@ void TransactionWorkload::Glance(const v1::KeyRange& range) {
   for (const char group : kDocumentGroups) {
     if (!shard::FromProto(range).Contains(KeyOf(std::string{group, '0'}))) continue;
     const int number = kTransactionClients + static_cast<int>(glancers_.size());
-    glancers_.emplace_back(std::make_unique<TransactionClient>(&system_, ledger_.get(), number, group))->Glance();
+    glancers_
+        .emplace_back(std::make_unique<TransactionClient>(&system_, ledger_.get(), number, group, &needs_no_token_))
+        ->Glance();
   }
 }
 

@@ -33,6 +33,7 @@ class TransactionWorkload {
  private:
   SimulatedSystem& system_;
   const std::unique_ptr<TransactionLedger> ledger_;
+  bool needs_no_token_ = false;  // the metadata service has reached the level for commits without one
   std::vector<std::unique_ptr<TransactionClient>> clients_;
   std::vector<std::unique_ptr<TransactionClient>> glancers_;
 };
