@@ -120,6 +120,7 @@ Task LockCluster(Command& command, MonotonicTime limit) {
     return absl::OkStatus();
   };
   absl::Status status = co_await ChangeWriteLocks(command, add, &count);
+  const int64_t own_number = count;
   if (status.ok()) status = co_await RefreshRoutes(command);
   if (status.ok()) status = co_await AwaitRunningWrites(command, limit, /*at_all_proxies=*/true);
   if (status.ok() && shards_obey) status = co_await ChangeWriteLocks(command, give_to_shards, &count);
@@ -134,7 +135,7 @@ Task LockCluster(Command& command, MonotonicTime limit) {
              rests.ok()
                  ? ""
                  : StrCat(". Do not copy the files, because ", MessageOf(rests), "; use mongodump or `terrane backup`"),
-             count);
+             own_number);
   co_return absl::OkStatus();
 }
 
