@@ -67,7 +67,11 @@ class DiskFaultFileSystem : public FileSystem {
       return FileError(EIO, "cannot sync (by a rule)", directory);
     return base_->SyncDirectory(directory);
   }
-  absl::StatusOr<DiskSpace> Space(const Path& path) override { return base_->Space(path); }
+  absl::StatusOr<DiskSpace> Space(const Path& path) override {
+    TERRANE_ASSIGN_OR_RETURN(DiskSpace space, base_->Space(path));
+    space.free_bytes = std::min(space.free_bytes, faults_->Room().value_or(space.free_bytes));
+    return space;
+  }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(const Path& path) override { return base_->Lock(path); }
 
  private:
