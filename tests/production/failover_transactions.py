@@ -107,7 +107,8 @@ class ReplicaSet:
         """When the member continues, it finds the commits that drivers have sent to it."""
         member.process.send_signal(signal.SIGSTOP)
         try:
-            self.primary(but=member)
+            # A driver would stop watching a server that the set no longer names, and wait for its answers for ever.
+            assert member.host in self.admins[self.primary(but=member)].command("hello")["hosts"]
             if until_writers_leave:
                 writers.await_progress()
         finally:

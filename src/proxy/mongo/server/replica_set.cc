@@ -62,6 +62,9 @@ void AppendRole(const Shared& shared, const Topology::State& topology, std::stri
   if (awaits_initiation || shared.topology.pose() != Pose::kReplicaSet) return;
   ArrayBuilder hosts;
   for (const std::string& host : set.hosts()) hosts.Add(host);
+  for (const auto& [host, until] : topology.named_until) {
+    if (Clock::System()->Now() < until) hosts.Add(host);
+  }
   out->Append("setName", shared.topology.set_name()).Append("setVersion", kVersionOfSet);
   out->Append("hosts", hosts).Append("secondary", !is_primary);
   if (!shared.proxy.region.empty()) out->Append("tags", Object("region", shared.proxy.region));

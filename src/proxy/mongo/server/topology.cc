@@ -3,6 +3,20 @@
 #include "common/runtime/files_at_rest.h"
 
 namespace terrane::mongo {
+namespace {
+
+void ChangeMembers(const v1::ReplicaSetView& view, Topology::State* state) {
+  constexpr std::chrono::minutes kTimeForDriversToGiveUp{2};
+  const MonotonicTime now = Clock::System()->Now();
+  std::erase_if(state->named_until, [now](const auto& member) { return member.second <= now; });
+  for (const std::string& host : state->set.hosts()) {
+    if (host != state->set.me()) state->named_until[host] = now + kTimeForDriversToGiveUp;
+  }
+  for (const std::string& host : view.hosts()) state->named_until.erase(host);
+  state->set = view;
+}
+
+}  // namespace
 
 void Topology::Join(proxy::AdminCalls* admin, const std::string& name, const std::string& address,
                     const std::string& region) {
@@ -45,7 +59,7 @@ void Topology::SendHeartbeats(proxy::AdminCalls* admin, const std::string& addre
         admin->Run(frames::Call(Clock::System()->Now() + kBetweenHeartbeats), "", request, &view);
     if (request.leaves()) return;
     if (status.ok() && view.SerializeAsString() != request.known().SerializeAsString())
-      Change([&](State& state) { state.set = *request.mutable_known() = view; });
+      Change([&](State& state) { ChangeMembers(*request.mutable_known() = view, &state); });
     MutexLock lock(mutex_);
     if (status.ok()) state_.heard = Clock::System()->Wall();
     const auto leaves = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return state_.stops || advertised_ != address; };

@@ -26,6 +26,9 @@ class Topology {
     bool stops = false;
     WallTime heard{0};        // when the metadata service has last confirmed `set`
     bool is_cut_off = false;  // from the cluster
+    // Members that have dropped out of `set`, and until when `hello` still names them. A driver ends its requests to a
+    // frozen server when its heartbeat times out. It sends none to a server that the set no longer names.
+    std::map<std::string, MonotonicTime> named_until;
 
     // Empty: this proxy knows none. Without a majority, a member is a secondary, so that drivers send it their reads.
     std::string primary() const { return is_cut_off ? "" : set.primary(); }
