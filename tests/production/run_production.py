@@ -17,6 +17,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 import archives
+import audit_lines
 import backups
 import blocked_queries
 import bulk_writes
@@ -35,13 +36,16 @@ import driver_details
 import dumps
 import encrypted_backups
 import expression_errors
+import failover_transactions
 import faults_table
 import folds
 import followed_patches
 import foreign_certificates
 import founding
+import fsync_locks
 import global_indexes
 import health_reports
+import hidden_values
 import host_names
 import hot_documents
 import imported_files
@@ -63,6 +67,7 @@ import odd_documents
 import old_clients
 import ordered_changes
 import ordered_inserts
+import outages
 import outside_servers
 import partial_restores
 import patterns
@@ -71,6 +76,7 @@ import placement
 import queries
 import reads
 import recovery
+import refusals
 import regions
 import release_fixture
 import releases
@@ -78,6 +84,7 @@ import replica_set
 import resources
 import restored_moments
 import rights
+import rivals
 import roles
 import runbooks
 import schema_moves
@@ -90,7 +97,10 @@ import shard_keys
 import split_events
 import spreading
 import stand_in
+import steps
+import stream_rights
 import streams
+import terminal_output
 import text_and_geo
 import time_series
 import tls_switch
@@ -100,6 +110,7 @@ import unique_conversion
 import unique_races
 import upgraded_writes
 import upkeep
+import volumes
 import waiting_streams
 import wire_compression
 import write_events
@@ -117,6 +128,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "UsersGetTheRoleEnableSharding": database_users.get_the_role_for_sharding,
     "UsersAreInADumpOfAll": database_users.are_in_a_dump_of_all,
     "UsersAreAudited": database_users.are_audited,
+    "AuditLogRecordsChangesAndNoFlood": audit_lines.record_changes_and_no_flood,
+    "ValuesStayHiddenFromDriversWithoutFind": hidden_values.stay_hidden_from_drivers,
+    "ValuesStayHiddenFromCommandsWithoutFind": hidden_values.stay_hidden_from_commands,
+    "StreamsKeepTheirPositionsApart": stream_rights.keep_positions_apart,
+    "CommandEscapesControlsButKeepsData": terminal_output.escapes_controls_but_keeps_data,
     "UsersKeepTheirRightsInAnUpgrade": database_users.keep_their_rights_in_an_upgrade,
     "RolesComeWithADump": roles.come_with_a_dump,
     "RunbooksMakeKeysAndIdsUnique": runbooks.make_keys_and_ids_unique,
@@ -237,6 +253,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "OnlyInitFoundsWithAList": founding.only_init_founds_with_a_list,
     "HiddenClusterStopsAFounder": founding.hidden_cluster_stops_a_founder,
     "TwoNodesFoundNoSecondCluster": founding.two_nodes_found_no_second_cluster,
+    "StatusNamesNodesWithoutJoin": rivals.status_names_nodes_without_join,
+    "ProxyKeepsItsCluster": rivals.proxy_keeps_its_cluster,
+    "ProxiesKeepEachOthersChanges": rivals.proxies_keep_each_others_changes,
     "GrowsToSixNodesWithoutLosingACopy": placement.grows_to_six_nodes_without_losing_a_copy,
     "BalancerSpreadsALargeCollection": spreading.balancer_spreads_a_large_collection,
     "SpreadsACollectionByHand": spreading.spreads_a_collection_by_hand,
@@ -309,6 +328,21 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "CommitsObeyANewSchema": schema_races.commits_obey_a_new_schema,
     "WritesUnderWayObeyANewValidator": schema_races.writes_under_way_obey_a_new_validator,
     "RefusedWritesKeepTheIndexOnId": schema_races.refused_writes_keep_the_index_on_id,
+    "NodesOutlastFullDisks": volumes.nodes_outlast_full_disks,
+    "NodesRaiseAReserveThatCannotWork": volumes.nodes_raise_a_reserve_that_cannot_work,
+    "FollowersOutlastTheirSmallerDisks": volumes.followers_outlast_their_smaller_disks,
+    "DeletesFreeADiskThatIndexesHaveFilled": volumes.deletes_free_a_disk_that_indexes_have_filled,
+    "WorksWithoutHardLinks": volumes.work_without_hard_links,
+    "MongodLockedSecondaryHoldsNoWrite": fsync_locks.locked_secondary_holds_no_write,
+    "MongodLockedPrimaryHoldsWritesUntilItsRestart": fsync_locks.locked_primary_holds_writes_until_its_restart,
+    "FsyncLockHoldsAProxyThatIsCutOff": fsync_locks.shards_hold_the_writes_of_a_proxy_that_is_cut_off,
+    "SingleNodeCanBeCopiedUnderFsyncLock": fsync_locks.single_node_can_be_copied,
+    "SurvivorOfKillsServesReads": lambda site: outages.survivor_serves_reads(site, freezes=False),
+    "SurvivorOfFreezesServesReads": lambda site: outages.survivor_serves_reads(site, freezes=True),
+    "LastPrimaryServesAsASecondary": outages.last_primary_serves_as_a_secondary,
+    "SnapshotOutlastsAShortSilence": outages.snapshot_outlasts_a_short_silence,
+    "GivesPartialResults": outages.gives_partial_results,
+    "ReadWaitsForAFrozenShard": outages.read_waits_for_a_frozen_shard,
     "SnapshotSessionsReadManyBatches": reads.snapshot_sessions_read_many_batches,
     "CollatesAndIndexesLikeMongodb": schemas.collates_and_indexes_like_mongodb,
     "HasOptionsLikeMongodb": schemas.has_options_like_mongodb,
@@ -330,6 +364,14 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "PosesAsAReplicaSet": replica_set.poses_as_a_replica_set,
     "AnswersToolsAsAReplicaSet": replica_set.answers_tools_as_a_replica_set,
     "EachCommandWorksOrIsRefusedByName": upkeep.each_command_works_or_is_refused,
+    "CopiesEndWithoutTheirProxy": steps.copies_end_without_their_proxy,
+    "LateConversionLosesNoWrite": steps.late_conversion_loses_no_write,
+    "ConversionWarnsOfDroppedDocuments": steps.conversion_warns_of_dropped_documents,
+    "TransactionOwnsWhatItCreates": steps.transaction_owns_what_it_creates,
+    "CreationsEndWithADeadProxy": steps.creations_end_with_a_dead_proxy,
+    "CreationsOutlastADeathAfterTheCommit": steps.creations_outlast_a_death_after_the_commit,
+    "RestoreClosesItsCollections": steps.restore_closes_its_collections,
+    "RestoredPartLosesNoWrite": steps.restored_part_loses_no_write,
     "CapsACollectionWithoutLosingWrites": upkeep.caps_without_losing_writes,
     "FsyncLockHoldsWritesAtAllProxies": upkeep.lock_holds_writes_at_all_proxies,
     "NothingExpiresUnderFsyncLock": upkeep.nothing_expires_under_the_lock,
@@ -346,6 +388,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "MongodIgnoresTheSettingsFileOfANode": stand_in.ignores_the_settings_file_of_a_node,
     "MongodFormsAReplicaSet": stand_in.forms_a_replica_set,
     "MongodRefillsAnEmptiedMember": stand_in.refills_an_emptied_member,
+    "TransactionsOutlastFaultsOfThePrimary": failover_transactions.outlast_faults_of_the_primary,
+    "RefusalsSpareTheBacklogOfASlowDisk": refusals.spare_the_backlog_of_a_slow_disk,
     "MongodKeepsChunksMoving": stand_in.keeps_chunks_moving,
     "MongodCanBeCopiedUnderFsyncLock": stand_in.can_be_copied_under_the_lock,
     "ImageObeysTheRootPasswordAndInitScripts": containers.obeys_the_root_password_and_init_scripts,
