@@ -28,7 +28,8 @@ class OpenTransactionsTest : public ::testing::Test {
   }
 
   terrane::testing::ManualTimer time_;
-  const CallEnvironment calls_{.clock = &time_, .timer = &time_};
+  routing::RouteTable table_;
+  const CallEnvironment calls_{.table = &table_, .clock = &time_, .timer = &time_};
   const StatementEnvironment environment_{.calls = &calls_};
   Transactions transactions_{&environment_, 1 << 20, {}};
 };
