@@ -22,6 +22,7 @@ for patch in "${patches[@]}"; do
   rm -rf "${work:?}/$name"
   flags=(--seeds "$seeds")
   [[ $name != unique_* ]] || flags+=(--unique)
+  [[ $name != names_* ]] || flags+=(--names)
   if ! "$root/tests/support/planting.py" "$patch" "$root/build/release" "$work/$name" "$cache" bin/system_simulate; then
     echo "FAIL: $name: does not build"
     failed=1

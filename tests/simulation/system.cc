@@ -35,11 +35,13 @@ SimulatedSystem::SimulatedSystem(const SystemOptions& given) : options(given), w
   for (uint64_t i = 1; i <= 2; ++i) proxies.push_back(std::make_unique<Proxy>(this, StrCat("proxy-", i)));
   bystander = std::make_unique<Bystander>(&world, "operator");
   if (options.unique) unique = std::make_shared<UniqueWorkload>(this);
+  if (options.names) names = std::make_shared<NamesWorkload>(this);
   ChooseWeather();
 }
 
 SimulatedSystem::~SimulatedSystem() {
   if (unique != nullptr) unique->Stop();
+  if (names != nullptr) names->Stop();
   for (const auto& proxy : proxies) proxy->Kill();
   for (const auto& replica : shard_replicas) replica->Kill();
   for (const auto& node : meta_nodes) node->Kill();
@@ -130,7 +132,13 @@ SystemResult SimulatedSystem::Run() {
     run_until([this, then = unique->clients().ended()] { return unique->clients().ended() >= then + 10; }, kPatience,
               "no client gets a unique value after the faults ended");
   }
+  if (names != nullptr) {
+    run_until([this, then = names->clients().acknowledged()] { return names->clients().acknowledged() >= then + 10; },
+              kPatience, "no write finds its collection after the faults ended");
+  }
   stopping = true;
+  run_until([this] { return names == nullptr || names->ended(); }, kPatience,
+            "a rename, or a request by name, does not end after the faults did");
   run_until([this] { return unique == nullptr || unique->ended(); }, kPatience,
             "a request for a unique value, or a pass, does not end after the faults did");
   run_until([this] { return transactions.WentOn(); }, kPatience, "a client commits nothing after the faults ended");
@@ -155,11 +163,12 @@ SystemResult SimulatedSystem::Run() {
       ++answers;
     });
   }
-  bool judged = options.unique;
+  bool judged = options.unique || options.names;
   if (!world.failed() && !judged) transactions.Judge([&judged] { judged = true; });
   run_until([&] { return judged && answers == keys.size(); }, kPatience, "the last reads do not end");
   run_until([this] { return MetaLeader() != nullptr; }, kPatience, "no metadata node leads after the faults ended");
   if (!world.failed()) ledger.CheckAtEnd();
+  if (!world.failed() && names != nullptr) names->ledger().CheckAtEnd();
   SystemResult result;
   result.failure = world.failure();
   result.probes = world.probes();

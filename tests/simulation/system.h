@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "simulation/names/system_names.h"
 #include "simulation/shard/system_shard.h"
 #include "simulation/system_ledger.h"
 #include "simulation/system_metadata.h"
@@ -132,6 +133,7 @@ struct SimulatedSystem {
   std::vector<Client> clients;
   TransactionWorkload transactions{this};
   std::shared_ptr<UniqueWorkload> unique;  // null without SystemOptions::unique
+  std::shared_ptr<NamesWorkload> names;    // null without SystemOptions::names
 
   // What the seed chose.
   Time rest_until{0};  // clients and operators do nothing before

@@ -92,6 +92,7 @@ void SimulatedSystem::SetUp() {
       return AskMetadata(command, [self, number](const v1::CommandResult&) { (*self)(number + 1); });
     }
     if (unique != nullptr) return unique->Begin();
+    if (names != nullptr) return names->Begin();
     command.mutable_create_collection()->set_name(kCollection);
     command.mutable_create_collection()->set_shard_key(ShardKeySpec());
     command.mutable_create_collection()->add_split_points(KeyOf("e"));
@@ -103,7 +104,7 @@ void SimulatedSystem::SetUp() {
     });
   };
   (*register_shard)(0);
-  if (unique != nullptr) return;
+  if (unique != nullptr || names != nullptr) return;
   for (const char* name : kLists) ledger.AddList(KeyOf(name));
   for (size_t i = 0; i < kClients; ++i) {
     Client client;

@@ -6,6 +6,7 @@
 #include "metadata/state/invariants.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/state_records.h"
+#include "net/rpc/status.h"
 #include "shard/state/entry_level.h"
 #include "simulation/system.h"
 #include "simulation/system_documents.h"
@@ -150,11 +151,13 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
       return one->shard() == replica.shard() && one->Serving() && one->Applied() < position;
     });
   };
+  if (rpc::ReasonOf(result.status) == v1::ErrorDetail::STALE_NAME) world.Probe("a rename has overtaken an entry");
   if (entry.has_transaction() || entry.has_prepare() || entry.has_resolve()) {
     if (!result.status.ok()) return world.Probe("commit refused at apply");
     if (world.Chance(200)) system_.Aim(replica.group());
     if (entry.has_prepare() || entry.transaction().has_prepared()) system_.AimAtProxy();
     if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), entry, leader_lags);
+    if (system_.names != nullptr) return system_.names->ledger().Applied(replica.shard(), entry);
     return system_.transactions.Applied(replica.shard(), entry);
   }
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
@@ -170,6 +173,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
       whole.mutable_write()->mutable_changes()->Swap(logged.mutable_changes());
     }
     if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), whole, leader_lags);
+    if (system_.names != nullptr) return system_.names->ledger().Applied(replica.shard(), whole);
     system_.transactions.Applied(replica.shard(), whole);
     return WriteApplied(whole.write(), entry.hybrid_time());
   }

@@ -303,8 +303,9 @@ absl::StatusOr<migration::MoveContext> MetaNode::ContextOf(const v1::Migration& 
   context.collection = entry->record.name();
   context.shard_key = entry->record.shard_key();
   context.epoch = entry->record.epoch();
-  context.may_have_locks = system_.options.transactions || system_.options.unique;
+  context.may_have_locks = system_.options.HasCommits();
   context.schema_revision = entry->record.schema_revision();
+  context.name_revision = entry->record.name_revision();
   context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());
   const std::string leader = trackers_[record.source()].Current();
   if (!leader.empty()) context.source_endpoints.push_back(leader);

@@ -31,7 +31,7 @@ void SimulatedSystem::ChooseWeather() {
   }
   think_max = world.Chance(700) ? 100ms : 20ms;
   fault_pause_max = world.Chance(500) ? 700ms : 250ms;
-  if (!options.unique) return;
+  if (!options.unique && !options.names) return;
   index_permille = 0;
   outcomes_expire = false;  // its writes are repeated for longer
   split_permille += 200;    // a spread collection begins with one chunk

@@ -1,5 +1,6 @@
 #include "simulation/system_proxy.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/limits/feature_level.h"
@@ -266,7 +267,7 @@ void Proxy::OnWatchEvent(uint64_t stream, uint64_t number, const v1::WatchEvent&
 
 void Proxy::Apply(v1::WatchEvent event) {
   // Proxies learn of an upgrade at different times, so a write may be repeated by the other method.
-  if (world().Chance(300)) event.set_feature_level(kVersion02Level);
+  if (world().Chance(300)) event.set_feature_level(std::max(event.feature_level(), kVersion02Level));
   const size_t held = host_->holds()->held_requests();
   const auto before = host_->table()->Get();
   host_->table()->Apply(event);

@@ -12,7 +12,9 @@ SystemResult RunSystemSimulation(const SystemOptions& options) {
 }
 
 std::string ReplayCommand(const SystemOptions& options) {
-  return StrCat("./dev simulate --seed ", options.seed, options.unique ? " --unique" : "", " --trace");
+  return StrCat("./dev simulate --seed ", options.seed, options.unique ? " --unique" : "",
+                options.names ? " --names" : "", options.faults ? "" : " --no-faults",
+                options.moves ? "" : " --no-moves", " --trace");
 }
 
 const std::vector<std::string>& Probes::Names() {
@@ -138,6 +140,9 @@ const std::vector<std::string>& Probes::Names() {
       "commit held until the other shards give up",
       "commit recovered at another proxy",
       "two commits at once",
+      "commit found without a token",
+      "abort found without a token",
+      "proxy stopped during a commit without a token",
       "shard stored an abort",
       "outcomes expired",
       "outcome forgotten",
@@ -166,6 +171,23 @@ const std::vector<std::string>& Probes::NamesOfUnique() {
   return names;
 }
 
+const std::vector<std::string>& Probes::NamesOfRenames() {
+  static const std::vector<std::string> names = {
+      "rename done",
+      "proxy cut off from the metadata service",
+      "a cut-off proxy gave an error",
+      "write by name acknowledged",
+      "document read by name",
+      "write landed during a rename",
+      "a rename has overtaken an entry",
+      "a rename has divided a bulk",
+      "transaction by name aborted",
+      "commit refused after a rename",
+      "names checked at the end",
+  };
+  return names;
+}
+
 uint64_t Probes::Count(const std::string& name) const {
   auto found = hits_.find(name);
   return found == hits_.end() ? 0 : found->second;
@@ -177,7 +199,7 @@ void Probes::Add(const Probes& other) {
 
 std::vector<std::string> Probes::NeverHit(const SystemOptions& options) const {
   std::vector<std::string> never;
-  for (const std::string& name : options.unique ? NamesOfUnique() : Names()) {
+  for (const std::string& name : options.unique ? NamesOfUnique() : options.names ? NamesOfRenames() : Names()) {
     if (Count(name) == 0) never.push_back(name);
   }
   return never;
@@ -195,7 +217,8 @@ std::string Probes::ToString(uint64_t seeds) const {
   for (const std::string& name : Names()) line(name);
   for (const auto& [name, count] : hits_) {
     if (std::ranges::count(Names(), name) > 0) continue;
-    line(std::ranges::count(NamesOfUnique(), name) > 0 ? name : "(not in the list) " + name);
+    const bool is_listed = std::ranges::count(NamesOfUnique(), name) + std::ranges::count(NamesOfRenames(), name) > 0;
+    line(is_listed ? name : "(not in the list) " + name);
   }
   return out;
 }

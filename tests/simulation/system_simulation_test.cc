@@ -67,6 +67,9 @@ TEST_P(SystemSimulation, HoldsItsPromisesAndEveryMoveEnds) {
                            "commit changed several chunks",
                            "commit recovered at another proxy",
                            "two commits at once",
+                           "commit found without a token",
+                           "abort found without a token",
+                           "proxy stopped during a commit without a token",
                            "shard stored an abort",
                            "outcome forgotten",
                            "batch committed",
@@ -112,12 +115,37 @@ TEST(SystemSimulationTest, PassesTheRareRunsWithUniqueValues) {
   }
 }
 
+Probes RunRenames(SystemOptions options, uint64_t seeds) {
+  Probes probes;
+  for (options.seed = 1; options.seed <= seeds && !testing::Test::HasFailure(); ++options.seed) {
+    const SystemResult result = RunSystemSimulation(options);
+    EXPECT_EQ(result.failure, "") << "replay: " << ReplayCommand(options);
+    probes.Add(result.probes);
+  }
+  EXPECT_EQ(probes.Count("names checked at the end"), seeds);
+  return probes;
+}
+
+TEST(SystemSimulationTest, NoRequestReachesACollectionByAnOldName) {
+  ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
+  const SystemOptions options{.names = true};
+  const Probes probes = RunRenames(options, kSeedsEach / 4);
+  if (kSeedsEach < 100) return;
+  EXPECT_EQ(probes.NeverHit(options), std::vector<std::string>());
+}
+
+TEST(SystemSimulationTest, RenamesAloneCauseNoErrors) {
+  ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
+  EXPECT_GT(RunRenames({.moves = false, .names = true, .faults = false}, kSeedsEach / 10).Count("rename done"), 0u);
+}
+
 TEST(SystemSimulationTest, EqualSeedsGiveEqualRuns) {
   ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
-  for (uint64_t seed : {3u, 77u, 1234u, 2000u}) {
+  for (uint64_t seed : {3u, 77u, 1234u, 2000u, 2100u}) {
     SystemOptions options;
     options.seed = seed;
     options.unique = seed == 2000;
+    options.names = seed == 2100;
     const SystemResult one = RunSystemSimulation(options);
     const SystemResult other = RunSystemSimulation(options);
     EXPECT_EQ(one.trace_hash, other.trace_hash);

@@ -33,11 +33,11 @@ void ShardReplica::SetIndexes(const v1::SetIndexes& entry, Reply<migration::Step
 
 void ShardReplica::ReportIndexes(const v1::SetIndexes& entry, const Reply<migration::StepAnswer>& reply) {
   const CopyId copy(entry.copy_id());
-  const auto is_filling = [](const v1::Index& index) { return index.global().stage() == v1::GlobalIndex::FILLING; };
-  if (std::ranges::any_of(entry.indexes(), is_filling) &&
+  const auto known = applier()->IndexesOf(copy);
+  if (known != nullptr && shard::MustOutlastPrepared(*known, entry) &&
       applier()->locks().Find(host_->core().transactions->PreparedByNow(copy)) != nullptr)
-    return reply(Unavailable("a prepared transaction may lack its entries"));
-  reply(shard::StatusOfIndexes(applier()->IndexesOf(copy).get(), entry));
+    return reply(Unavailable("a prepared transaction has passed an earlier schema"));
+  reply(shard::StatusOfIndexes(known.get(), entry));
 }
 
 bool ShardReplica::KnowsLastLevel() const {
@@ -46,7 +46,7 @@ bool ShardReplica::KnowsLastLevel() const {
 
 void ShardReplica::BuildIndexes() {
   After(world().Between(2ms, 40ms), [this] { BuildIndexes(); });
-  const bool needs_level = system_.index_permille > 0 || system_.options.transactions || system_.options.unique;
+  const bool needs_level = system_.index_permille > 0 || system_.options.HasCommits();
   std::erase_if(index_steps_, [this](const auto& one) {
     const auto indexes = applier()->IndexesOf(one.first);
     return !Serving() || indexes == nullptr || indexes->Settled();

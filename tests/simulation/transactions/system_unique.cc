@@ -9,11 +9,7 @@
 namespace terrane::simulation {
 
 UniqueWorkload::UniqueWorkload(SimulatedSystem* system)
-    : BlockingTask(system->bystander.get()),
-      system_(*system),
-      world_(system->world),
-      ledger_(&world_),
-      clients_(system, &ledger_) {}
+    : OperatorTask(system), ledger_(&world_), clients_(system, &ledger_) {}
 
 void UniqueWorkload::Body() {
   const bool spreads = world_.Chance(500);
@@ -57,21 +53,8 @@ void UniqueWorkload::CreateCollection(bool is_sharded) {
     command.mutable_create_unsharded()->set_shard(system_.shard_groups[0]->name);
   }
   system_.collection = Command(command).collection().id();
-  CreateChunks(system_.collection);
-  const auto knows_level = [](const auto& replica) { return replica->KnowsLastLevel(); };
-  while (std::ranges::count_if(system_.shard_replicas, knows_level) < std::ssize(system_.shard_groups) && Rest(50ms)) {
-  }
-}
-
-void UniqueWorkload::CreateChunks(uint32_t collection) {
-  const metadata::State::CollectionEntry entry = Read(collection);
-  for (const auto& [min, chunk] : entry.chunks) {
-    while (!SendStep(chunk.shard(), metadata::CreateStep(entry.record, chunk)).ok() && Rest(20ms)) {
-    }
-  }
-  v1::MetadataCommand command;
-  command.mutable_collection_ready()->set_collection_id(collection);
-  Command(command);
+  CreateChunks(Read(system_.collection));
+  AwaitLastLevelOnShards();
 }
 
 bool UniqueWorkload::BuildIndex() {
@@ -91,7 +74,7 @@ bool UniqueWorkload::BuildIndex() {
 
 bool UniqueWorkload::MakeGlobal() {
   Advance(v1::GlobalIndex::CREATING);
-  CreateChunks(global().entries());
+  CreateChunks(Read(global().entries()));
   for (const auto stage : {v1::GlobalIndex::ANNOUNCED, v1::GlobalIndex::FILLING}) {
     Advance(stage);
     TellShards(system_.collection);
@@ -192,28 +175,6 @@ void UniqueWorkload::Judge() {
 metadata::State::CollectionEntry UniqueWorkload::Read(uint32_t collection) const {
   const metadata::State::CollectionEntry* const entry = ledger_.state().FindCollection(CollectionId(collection));
   return entry != nullptr ? *entry : metadata::State::CollectionEntry();
-}
-
-v1::CommandResult UniqueWorkload::Command(const v1::MetadataCommand& command) {
-  return AwaitAnswer<v1::CommandResult>([&](auto done) { system_.AskMetadata(command, done); }, 1h)
-      .value_or(v1::CommandResult());
-}
-
-absl::StatusOr<migration::StepAnswer> UniqueWorkload::SendStep(const std::string& shard,
-                                                               const migration::StepRequest& step) {
-  const auto send = [&](auto done) {
-    auto* const leader = static_cast<ShardReplica*>(system_.LeaderOf(*system_.FindGroup(shard)));
-    if (leader == nullptr) return done(Unavailable("no leader"));
-    world_.Call<migration::StepAnswer>(
-        &process(), leader, "step", 500ms, [leader, step](auto reply) { leader->HandleStep(step, std::move(reply)); },
-        done);
-  };
-  return AwaitAnswer<migration::StepAnswer>(send, 1s);
-}
-
-bool UniqueWorkload::Rest(Time most) {
-  Await([] { return false; }, world_.Between(1ms, most));
-  return !stopping();
 }
 
 }  // namespace terrane::simulation

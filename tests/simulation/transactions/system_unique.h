@@ -4,15 +4,14 @@
 
 #include <optional>
 
-#include "migration/steps.h"
-#include "simulation/system_task.h"
+#include "simulation/system_operator.h"
 #include "simulation/transactions/system_unique_clients.h"
 #include "terrane/v1/metadata.pb.h"
 
 namespace terrane::simulation {
 
 // It begins when the shards are registered, and ends with the last checks, after the clients have stopped.
-class UniqueWorkload final : public BlockingTask {
+class UniqueWorkload final : public OperatorTask {
  public:
   explicit UniqueWorkload(SimulatedSystem* system);
 
@@ -25,7 +24,6 @@ class UniqueWorkload final : public BlockingTask {
  private:
   void Body() override;
   void CreateCollection(bool is_sharded);
-  void CreateChunks(uint32_t collection);
   // False: there are duplicates, and the index is dropped.
   bool BuildIndex();
   bool MakeGlobal();
@@ -39,13 +37,7 @@ class UniqueWorkload final : public BlockingTask {
 
   const v1::GlobalIndex& global() const { return ledger_.index().global(); }
   metadata::State::CollectionEntry Read(uint32_t collection) const;
-  v1::CommandResult Command(const v1::MetadataCommand& command);
-  absl::StatusOr<migration::StepAnswer> SendStep(const std::string& shard, const migration::StepRequest& step);
-  // False: the run is over.
-  bool Rest(Time most);
 
-  SimulatedSystem& system_;
-  World& world_;
   UniqueLedger ledger_;
   UniqueClients clients_;
 };
