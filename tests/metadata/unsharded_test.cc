@@ -2,6 +2,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "state_fixture.h"
 
@@ -82,6 +83,29 @@ TEST_F(UnshardedTest, RenamingTellsTheProxies) {
   const Applied replaced = Do(Rename("shop.baskets", "shop.users", /*replace=*/true));
   EXPECT_EQ(replaced.delta.dropped_collections_size(), 1);
   EXPECT_EQ(state_.FindCollection("shop.users")->record.id(), id);
+}
+
+TEST_F(UnshardedTest, RenamesAndDropsGetANameRevisionFromLevel21On) {
+  const auto raise_to = [this](uint32_t level) {
+    v1::MetadataCommand command;
+    command.mutable_raise_level()->set_level(level);
+    EXPECT_EQ(Code(command), StatusCode::kOk);
+  };
+  raise_to(kVersion02Level);
+  const uint32_t id = CreateUnsharded("shop.carts");
+  const uint32_t replaced_early = CreateUnsharded("shop.baskets");
+  const uint32_t replaced = CreateUnsharded("shop.users");
+  const uint64_t schema_revision = Collection(id).schema_revision();
+  Do(Rename("shop.carts", "shop.baskets", /*replace=*/true));
+  EXPECT_EQ(Collection(id).name_revision() + Collection(replaced_early).name_revision(), 0u);
+  EXPECT_EQ(Collection(id).schema_revision(), schema_revision);
+
+  raise_to(kVersion03Level);
+  const uint64_t revision = Do(Rename("shop.baskets", "shop.users", /*replace=*/true)).result.revision();
+  for (const uint32_t fenced : {id, replaced}) {
+    EXPECT_EQ(Collection(fenced).name_revision(), revision);
+    EXPECT_EQ(Collection(fenced).schema_revision(), revision);
+  }
 }
 
 TEST_F(UnshardedTest, ShardingByIdKeepsTheChunk) {

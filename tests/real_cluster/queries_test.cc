@@ -66,7 +66,7 @@ TEST_F(QueriesTest, AcceptsADuplicateAsSoonAsTheUniqueIndexIsDropped) {
   Do({"insert", "t.c", R"({"mail": "a"})"});
 }
 
-TEST_F(QueriesTest, ASlowProxyKnowsARenameWhenItIsAcknowledged) {
+TEST_F(QueriesTest, ASlowProxyObeysARenameWhenItIsAcknowledged) {
   Start({.shards = 1, .proxies = 2, .network = true});
   const auto quick =
       *client::Client::Connect({.proxies = {cluster_->Endpoint("p1")}, .deadline = std::chrono::seconds(20)});
