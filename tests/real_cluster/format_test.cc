@@ -81,6 +81,7 @@ constexpr char kCommittedCollection[] = "format.committed";
 constexpr char kPreparedCollection[] = "format.prepared";
 constexpr char kIndexedCollection[] = "format.indexed";
 constexpr char kOrderedCollection[] = "format.ordered";
+constexpr char kArchivedCollection[] = "format.archived";
 constexpr char kCoveringCollection[] = "covered.first";
 constexpr uint64_t kCoveringWriter = 7;
 
@@ -352,6 +353,12 @@ TEST_F(FormatTest, OpensAClusterOfLevel20WithItsSettingsAndLimits) {
   EXPECT_EQ(client_->ListIndexes(kIndexedCollection).value().indexes(0).index().max_entries_bytes(), 64U << 20);
 }
 
+TEST_F(FormatTest, OpensAClusterOfLevel21AndWritesToItsRenamedCollection) {
+  ASSERT_NO_FATAL_FAILURE(OpenAndContinue(kVersion03Fixture));
+  EXPECT_EQ(client_->Insert(kArchivedCollection, {Order("b", 2)}).value().inserted, 1);
+  EXPECT_EQ(client_->Count(kArchivedCollection).value(), 2);
+}
+
 TEST_F(FormatTest, AClusterFileOfANewerFormatIsRefusedByName) {
   const auto unpacked = UnpackFormatFixture();
   ASSERT_TRUE(unpacked.ok()) << unpacked.status();
@@ -460,6 +467,20 @@ class MakeFormatTest : public FormatTest {
     ASSERT_TRUE(client_->Administer(reshard, &status).ok());
     ASSERT_TRUE(ReshardingReaches(v1::Resharding::CATCHING_UP));
     ASSERT_EQ(client_->Delete(kReshardedCollection, document::Builder().Append("n", 7).Finish()).value(), 1);
+  }
+  // The second rename drops the collection of the first one.
+  void RenameTwice() {
+    v1::CreateUnshardedRequest create;
+    create.set_name("format.log");
+    v1::RenameCollectionRequest rename;
+    rename.set_name(create.name());
+    rename.set_to(kArchivedCollection);
+    rename.set_replace(true);
+    for (int n = 0; n < 2; ++n) {
+      ASSERT_TRUE(client_->CreateUnsharded(create).ok());
+      ASSERT_TRUE(client_->Insert(create.name(), {Order("a", n)}).ok());
+      ASSERT_TRUE(client_->RenameCollection(rename).ok());
+    }
   }
   void CreateOn(const char* collection, const std::string& shard) {
     v1::CreateUnshardedRequest create;
@@ -614,6 +635,7 @@ TEST_F(MakeFormatTest, DISABLED_Make) {
   ASSERT_NO_FATAL_FAILURE(CreateOn(kCommittedCollection, "s1"));
   ASSERT_NO_FATAL_FAILURE(CreateOn(kPreparedCollection, "s2"));
   ASSERT_NO_FATAL_FAILURE(CreateOn(kIndexedCollection, "s1"));
+  ASSERT_NO_FATAL_FAILURE(RenameTwice());
   Move(5, Migration::DONE);
   ASSERT_NO_FATAL_FAILURE(PauseAt("copying"));
   const uint64_t aborted = Move(195, Migration::COPYING);

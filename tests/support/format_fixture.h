@@ -39,6 +39,8 @@ inline constexpr char kRolesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/leve
 inline constexpr char kPatchesFixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-19";
 // The same at feature level 20, with the settings of a new cluster, and indexes that limit their entries.
 inline constexpr char kVersion02Fixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-20";
+// The same at feature level 21, with the retry records of a dropped collection, and the fence of a renamed one.
+inline constexpr char kVersion03Fixture[] = TERRANE_SOURCE_DIR "/tests/fixtures/level-21";
 
 // What the fixture holds. It was stopped in an orderly way while one move was held in `catching_up`.
 inline constexpr char kTypesCollection[] = "format.types";     // a document for each type of BSON
