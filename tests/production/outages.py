@@ -17,6 +17,7 @@ ORDERS = 300
 
 def fill(shop: Any) -> None:
     shop.orders.create_index("kind")
+    shop.command("create", "first_kind", viewOn="orders", pipeline=[{"$match": {"kind": 0}}])
     shop.orders.insert_many({"_id": number, "kind": number % 3} for number in range(ORDERS))
     shop.command("insert", "orders", documents=[{"_id": ORDERS}], writeConcern={"w": 3})
     shop.command("delete", "orders", deletes=[{"q": {"_id": ORDERS}, "limit": 1}], writeConcern={"w": 3})
@@ -36,11 +37,13 @@ def check_reads(client: Any) -> None:
         joined = [{"$limit": 1}, {"$lookup": {"from": "missing", "localField": "kind", "foreignField": "_id", "as": "found"}}]
         assert list(orders.aggregate(joined)) == [{"_id": 0, "kind": 0, "found": []}]
         assert shop.missing.find_one() is None
+        assert ids(shop.first_kind.find().limit(2)) == [0, 3]
 
         def names(*command: Any, preference: Any = preference) -> set[str]:
             return {one["name"] for one in client.shop.command(*command, read_preference=preference)["cursor"]["firstBatch"]}
 
-        assert names("listCollections") == {"orders", "others"} and names("listIndexes", "orders") == {"_id_", "kind_1"}
+        assert names("listCollections") - {"system.views"} == {"first_kind", "orders", "others"}
+        assert names("listIndexes", "orders") == {"_id_", "kind_1"}
         assert "shop" in [one["name"] for one in client.admin.command("listDatabases", read_preference=preference)["databases"]]
 
 

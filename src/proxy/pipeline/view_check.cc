@@ -28,6 +28,7 @@ Task<> AskShardOfView(const CallEnvironment* calls, NamedView view, const v1::Re
   question->request.mutable_key()->set_id(id);
   question->request.mutable_read()->set_mode(read.mode());
   question->request.mutable_read()->set_max_staleness_ms(read.max_staleness_ms());
+  question->request.mutable_read()->set_or_stale(read.or_stale());
   question->request.mutable_read()->set_nearest(read.mode() == v1::FOLLOWER);
   const absl::StatusOr<bool> answered = co_await question->Await();
   co_return answered.status();
@@ -37,7 +38,9 @@ Task<> ConfirmView(const CallEnvironment* calls, NamedView view, const v1::ReadO
   while (true) {
     const absl::Status answer = co_await AskShardOfView(calls, view, read, deadline);
     if (!rpc::IsUnanswered(answer) || IsCollectionReplaced(answer) || calls->in_flight->ended()) co_return answer;
-    const absl::Status refreshed = co_await Callback([&](auto then) { calls->refresher->Refresh(deadline, then); });
+    const absl::Status refreshed = co_await Callback([&](auto then) {
+      read.or_stale() ? calls->refresher->RefreshUnlessAway(deadline, then) : calls->refresher->Refresh(deadline, then);
+    });
     if (refreshed.ok()) {
       const auto map = calls->table->Get();
       const routing::CollectionRoutes* const now = map->FindCollection(view.id);
