@@ -25,7 +25,8 @@ constexpr int64_t kMostTimesStored = 64;
 constexpr int64_t kNearInReserves = 4;
 // Deletes take space until a compaction. At this pace they need many of its rounds for the rest of the reserve.
 constexpr int64_t kSecondsForTheReserve = 100;
-constexpr std::chrono::seconds kLongestPauseForRoom(10);
+// Well below the default deadline of the write that waits.
+constexpr std::chrono::seconds kLongestPauseForRoom(4);
 constexpr int64_t kUnknownRoom = INT64_MAX / 2;
 
 bool HasDocumentChange(const terrane::v1::WriteEntry& write) {
@@ -85,8 +86,8 @@ absl::Status WriteHolds::TakeRoom(int64_t bytes, MonotonicTime now) {
   const int64_t needed = std::max(times_stored_, kTimesStored) * bytes;
   if (fast_room_ < needed) {
     // The estimate of a large entry may exceed all the room that there is.
-    const int64_t pause_bytes = slow_bytes_per_second_ * kLongestPauseForRoom.count();
-    if (slow_room_ < std::clamp(pause_bytes, bytes, needed) || now < next_slow_write_)
+    const int64_t tenth_of_reserve = slow_bytes_per_second_ * kSecondsForTheReserve / 10;
+    if (slow_room_ < std::clamp(tenth_of_reserve, bytes, needed) || now < next_slow_write_)
       return Unavailable("the disks are nearly full, so writes wait for compactions");
     next_slow_write_ = now + std::min<MonotonicTime>(std::chrono::milliseconds(1000 * needed / slow_bytes_per_second_),
                                                      kLongestPauseForRoom);
