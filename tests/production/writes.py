@@ -82,7 +82,7 @@ def retry_records_follow_a_changed_key(site: Site) -> None:
             "retry": {"session": base64.b64encode(b"\xff" * 16).decode(), "statement": 1}})
         return answer.modified
 
-    return_and_count()
+    first_answer = return_and_count()["value"]
     for _ in range(20):
         orders.find_one_and_update({"_id": 0}, {"$set": {"other": 1}})
     cluster.run("settings", "set", "test.pause_at", "catching_up")
@@ -98,7 +98,7 @@ def retry_records_follow_a_changed_key(site: Site) -> None:
     # The same in a transaction, into a chunk that has never had the document.
     cluster.run("chunk", "split", "shop.orders", "--at", '{"owner": -500}')
     orders.update_one({"_id": 0, "owner": -100}, {"$set": {"owner": -1000}})
-    expect_code(20, return_and_count)
+    assert return_and_count()["value"] == first_answer
     assert orders.find_one(0)["returned"] == 1
 
 
