@@ -111,6 +111,34 @@ ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collec
   return Describe(node, questions, deadline, deadline - now, now + patience);
 }
 
+absl::StatusOr<v1::SessionList> ListDroppedSessions(Node& node, const std::string& shard, MonotonicTime deadline) {
+  constexpr size_t kMostSessions = 200'000;  // each proxy gets the list
+  std::map<uint64_t, int64_t> last_numbers;
+  Questions question;
+  v1::PlaceOfRecord& place = *question[shard].mutable_dropped_records();
+  for (bool has_more = true; has_more;) {
+    if (last_numbers.size() > kMostSessions || node.clock()->Now() >= deadline) {
+      return FailedPrecondition("shard ", shard, " keeps many retry records of collections that were dropped or ",
+                                "resharded. Repeat the command 30 minutes after that");
+    }
+    TERRANE_ASSIGN_OR_RETURN(const v1::DescribeResponse page,
+                             std::move(Describe(node, question, deadline, kElectionPatience).at(shard)));
+    const v1::SessionList& sessions = page.dropped_sessions();
+    for (int i = 0; i < std::min(sessions.names_size(), sessions.last_numbers_size()); ++i) {
+      int64_t& last = last_numbers[sessions.names(i)];
+      last = std::max(last, sessions.last_numbers(i));
+    }
+    has_more = page.has_next_record();
+    place = page.next_record();
+  }
+  v1::SessionList all;
+  for (const auto& [name, last] : last_numbers) {
+    all.add_names(name);
+    all.add_last_numbers(last);
+  }
+  return all;
+}
+
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards,
                                                MonotonicTime deadline) {
   const MonotonicTime began = node.clock()->Now();

@@ -31,6 +31,10 @@ ShardReports DescribeCollections(Node& node, const std::vector<uint32_t>& collec
 // seconds for it.
 std::map<std::string, absl::Status> AskLeaders(Node& node, const std::set<std::string>& shards, MonotonicTime deadline);
 
+// The sessions whose retry records the shard keeps for dropped collections. kFailedPrecondition: they are too many, or
+// cannot be read in time.
+absl::StatusOr<v1::SessionList> ListDroppedSessions(Node& node, const std::string& shard, MonotonicTime deadline);
+
 // Exchanges hybrid times with the shards of these collections. So the next command gets a later time than their writes up
 // to now, and their next writes get later times than the last command. Change streams need that for drops and renames.
 // Waits for a silent shard only until its clock can no longer be ahead.

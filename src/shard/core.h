@@ -10,6 +10,7 @@
 #include "absl/status/status.h"
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
+#include "common/limits/retry_limits.h"
 #include "common/runtime/call_counter.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/scheduler.h"
@@ -67,7 +68,7 @@ struct Core {
   // The replicas differ in the chunk with this key, so this one should check its documents. Must not block. May be null.
   std::function<void(CopyId, const std::string& key)> check_first;
   // How long a retry record is kept.
-  std::chrono::milliseconds retry_lifetime{std::chrono::minutes(30)};
+  std::chrono::milliseconds retry_lifetime{kRetryRecordsLast};
   // How long a snapshot without a transaction can be read.
   std::chrono::milliseconds snapshot_lifetime = kUsualSnapshotLifetime;
 };

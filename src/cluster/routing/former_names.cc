@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <iterator>
 
 #include "cluster/routing/retry_records.h"
 
@@ -17,10 +18,16 @@ void FormerNames::Add(const v1::WatchEvent& event) {
     const auto former = std::make_shared<Former>();
     former->record = record;
     all_.push_back(former);
-    if (record.ending() != v1::FormerName::RENAMED) ends_[CollectionId(record.collection_id())] = former;
-    OfName& of_name = names_[record.name()];
+    OfName& of_name = names_[record.name()];  // removed shards have the empty name
     ++of_name.count;
-    of_name.unlisted.push_back(former);
+    if (record.ending() == v1::FormerName::SHARD_REMOVED) {
+      const v1::SessionList& lost = record.lost();
+      for (int i = 0; i < std::min(lost.names_size(), lost.last_numbers_size()); ++i)
+        of_name.sessions.emplace(lost.names(i), std::pair(former, lost.last_numbers(i)));
+    } else {
+      if (record.ending() != v1::FormerName::RENAMED) ends_[CollectionId(record.collection_id())] = former;
+      of_name.unlisted.push_back(former);
+    }
     last_until_ms_ = std::max(last_until_ms_.load(), record.until_ms());
   }
   if (!all_.empty()) first_until_ms_ = all_.front()->record.until_ms();
@@ -59,7 +66,13 @@ std::vector<FormerNames::Shared> FormerNames::ToSearch(std::string_view name, co
   const ReaderLock lock(mutex_);
   const auto found = names_.find(name);
   if (found == names_.end()) return {};
-  std::vector<Shared> formers = found->second.unlisted;
+  std::vector<Shared> formers;
+  if (MayBeLostLocked(first.session(), first.statement())) {
+    std::ranges::copy_if(all_, std::back_inserter(formers),
+                         [name](const Shared& one) { return one->record.name() == name; });
+    return formers;
+  }
+  formers = found->second.unlisted;
   for (auto [one, end] = found->second.sessions.equal_range(NameOfSession(first.session())); one != end; ++one) {
     const auto& [former, last_number] = one->second;
     if (first.statement() <= last_number && former->record.until_ms() >= now.count()) formers.push_back(former);
@@ -71,6 +84,18 @@ FormerNames::Shared FormerNames::EndOf(CollectionId collection) const {
   const ReaderLock lock(mutex_);
   const auto found = ends_.find(collection);
   return found == ends_.end() ? nullptr : found->second;
+}
+
+bool FormerNames::MayBeLost(std::string_view session, int64_t number) const {
+  const ReaderLock lock(mutex_);
+  return MayBeLostLocked(session, number);
+}
+
+bool FormerNames::MayBeLostLocked(std::string_view session, int64_t number) const {
+  const auto removals = names_.find("");
+  if (removals == names_.end()) return false;
+  const auto [first, end] = removals->second.sessions.equal_range(NameOfSession(session));
+  return std::any_of(first, end, [number](const auto& one) { return number <= one.second.second; });
 }
 
 bool FormerNames::LacksSessions(const Former& former) const {

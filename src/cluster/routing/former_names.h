@@ -41,6 +41,8 @@ class FormerNames {
   std::vector<Shared> ToSearch(std::string_view name, const v1::RetryId& first, WallTime now);
   // What has dropped or replaced the collection. Null: nothing has, or that is long ago.
   Shared EndOf(CollectionId collection) const;
+  // Whether a record of this statement may have gone with a removed shard.
+  bool MayBeLost(std::string_view session, int64_t number) const;
 
   bool LacksSessions(const Former& former) const;
   // `lists` must cover all keys of the collection.
@@ -56,6 +58,7 @@ class FormerNames {
   };
 
   void ForgetBefore(WallTime now);
+  bool MayBeLostLocked(std::string_view session, int64_t number) const ABSL_SHARED_LOCKS_REQUIRED(mutex_);
 
   // This field and the next spare most writes the lock.
   std::atomic<int64_t> first_until_ms_{INT64_MAX};

@@ -140,6 +140,17 @@ absl::Status AwaitChangeStreams(Node& node, const v1::Shard& shard, MonotonicTim
   return absl::OkStatus();
 }
 
+// So do the retry records of its dropped collections. Proxies must not take a write of theirs for a new one.
+absl::Status NoteLostRecords(Node& node, MonotonicTime deadline, v1::MetadataCommand::RemoveShard* command) {
+  const int64_t now_ms = node.clock()->Wall().count();
+  if (!node.Read([&](const State& state) { return state.former_collections().HasAnyOn(command->name(), now_ms); }))
+    return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(v1::SessionList lost,
+                           ListDroppedSessions(node, command->name(), (node.clock()->Now() + deadline) / 2));
+  if (!lost.names().empty()) command->mutable_lost_records()->Swap(&lost);
+  return absl::OkStatus();
+}
+
 }  // namespace
 
 absl::StatusOr<v1::PlacementPlan> DrainShards(Node& node, Surveyor& surveyor, const v1::DrainShardsRequest& request,
@@ -205,7 +216,9 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
   command.set_note(StrCat("an operator removes ", answer.ok() ? "" : "the dead shard ", name));
   v1::MetadataCommand::RemoveShard& remove = *command.mutable_remove_shard();
   remove.set_name(name);
-  if (!answer.ok()) {
+  if (answer.ok()) {
+    TERRANE_RETURN_IF_ERROR(NoteLostRecords(node, deadline, &remove));
+  } else {
     TERRANE_RETURN_IF_ERROR(CheckConfirmed(node, request, chunks));
     remove.set_dead(true);
     remove.set_lost_chunks(chunks);
@@ -246,6 +259,7 @@ absl::Status RemoveEmptyShard(Node& node, const std::string& name, bool dead, co
   command.mutable_remove_shard()->set_name(name);
   command.mutable_remove_shard()->set_dead(dead);  // the state refuses it all the same if the shard has a chunk by now
   command.mutable_remove_shard()->set_frees_nodes(true);
+  if (!dead) TERRANE_RETURN_IF_ERROR(NoteLostRecords(node, deadline, command.mutable_remove_shard()));
   return node.Commit(std::move(command), deadline).status();
 }
 

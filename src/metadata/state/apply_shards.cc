@@ -145,6 +145,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
   if (chunks > 0 && ServesStreams()) state_.removed_shards_[name].set_emptied_time(hybrid_time_);
   state_.shards_.erase(name);
   out_.delta.add_removed_shards(name);
+  state_.former_collections_.NoteRemoval(command, Change(), now_ms_, &out_.delta);
   return absl::OkStatus();
 }
 

@@ -52,7 +52,7 @@ inline bool HasConditionOfVersion03(const v1::MetadataCommand& command) {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
-  if (HasConditionOfVersion03(command)) return kVersion03Level;
+  if (HasConditionOfVersion03(command) || command.remove_shard().has_lost_records()) return kVersion03Level;
   if (command.create_collection().step() != 0 || command.create_unsharded().step() != 0 ||
       command.rename_collection().step() != 0 || command.create_index().step() != 0)
     return kVersion03Level;

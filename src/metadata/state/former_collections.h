@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <deque>
 #include <map>
+#include <string_view>
 
 #include "metadata/state/chunk_table.h"
 #include "terrane/v1/metadata.pb.h"
@@ -18,6 +19,12 @@ class FormerCollections {
   void Note(const v1::Collection& collection, const ChunkTable& chunks, const v1::NameChange& change, uint64_t revision,
             int64_t now_ms, v1::WatchEvent* delta);
 
+  // The records of the sessions in `command` go with its shard.
+  void NoteRemoval(const v1::MetadataCommand::RemoveShard& command, uint64_t revision, int64_t now_ms,
+                   v1::WatchEvent* delta);
+
+  // Whether the shard may keep retry records of a dropped collection.
+  bool HasAnyOn(std::string_view shard, int64_t now_ms) const;
   // For DropCopy.retries_until_ms. 0: nobody will ask for the retry records of this dropped collection.
   int64_t RetriesNeededUntil(uint32_t collection) const;
 

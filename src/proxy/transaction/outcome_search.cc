@@ -121,6 +121,12 @@ class OutcomeSearch : public std::enable_shared_from_this<OutcomeSearch> {
       const auto map = environment_.calls->table->Get();
       if (!std::ranges::all_of(map->shards(), [&asked](const auto& shard) { return asked.contains(shard.first); }))
         return Ask({});
+      const v1::RetryId& id = request_.transaction();
+      if (environment_.calls->table->former_names().MayBeLost(id.session(), id.statement())) {
+        return then_(rpc::WithReason(FailedPrecondition("the outcome of the transaction is unknown: it was stored with "
+                                                        "a dropped collection, on a shard that is removed"),
+                                     v1::ErrorDetail::OUTCOME_FORGOTTEN));
+      }
       v1::RetryRecord aborted;
       aborted.set_decision(v1::RetryRecord::ABORTED);
       then_(std::move(aborted));

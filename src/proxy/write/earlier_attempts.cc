@@ -65,10 +65,17 @@ Task<absl::StatusOr<RecordAnswers>> AskAllForRecords(const StatementContext& con
       living->chunks.ForEach([&](const routing::ChunkRoute& chunk) { shards.insert(chunk.shard); });
     if (end != nullptr) shards.insert(end->record.shards().begin(), end->record.shards().end());
     request.set_resharded(end != nullptr && end->record.ending() == v1::FormerName::RESHARDED);
-    std::vector<Task<absl::StatusOr<v1::FindRecordsResponse>>> running;
-    for (const std::string& shard : shards) {
-      if (map->FindShard(shard) != nullptr) running.push_back(AskForRecords(context, shard, request));
+    const auto may_be_lost = [&](const v1::FindRecordsRequest::Statement& statement) {
+      return FormerNamesOf(context).MayBeLost(request.session(), statement.number());
+    };
+    if (std::erase_if(shards, [&map](const std::string& shard) { return map->FindShard(shard) == nullptr; }) > 0 &&
+        std::ranges::any_of(request.statements(), may_be_lost)) {
+      co_return FailedPrecondition("the write is not repeated: its first attempt may have run in a former collection of "
+                                   "this name, on a shard that is removed");
     }
+    std::vector<Task<absl::StatusOr<v1::FindRecordsResponse>>> running;
+    running.reserve(shards.size());
+    for (const std::string& shard : shards) running.push_back(AskForRecords(context, shard, request));
     RecordAnswers answers;
     absl::Status status;
     for (const auto& one : running) {

@@ -20,6 +20,7 @@
 #include "shard/jobs/replica_comparison.h"
 #include "shard/server/describe_copies.h"
 #include "shard/server/replica_changes.h"
+#include "shard/write/session_lists.h"
 #include "terrane/v1/shard.stubs.h"
 
 namespace terrane::shard {
@@ -125,6 +126,11 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
       if (request->has_planned_index()) {
         response->set_refuses_index(!CheckLibraries(request->planned_index()).ok());
         return absl::OkStatus();
+      }
+      if (request->has_dropped_records()) {
+        TERRANE_RETURN_IF_ERROR(core_.proposer->ServingTerm().status());
+        return DescribeSessions(*core_.store->View(storage::CopyReferences::ForRetries()),
+                                core_.applier->dropped_records().Copies(), request->dropped_records(), response);
       }
       AwaitAnswered(core_, request->copies().empty() ? kDescribeWait : kSizesWait).IgnoreError();
       DescribeWithoutDisk(response);

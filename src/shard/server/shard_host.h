@@ -8,6 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/limits/retry_limits.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/timer.h"
 #include "raft/replication/replicated_log.h"
@@ -26,7 +27,7 @@ class ShardHost {
     std::string shard;
     storage::StoreOptions store;
     Clock* clock = Clock::System();
-    std::chrono::milliseconds retry_lifetime{std::chrono::minutes(30)};
+    std::chrono::milliseconds retry_lifetime{kRetryRecordsLast};
     std::function<std::string()> leader_endpoint;  // for NOT_LEADER; may be null
     std::function<void(Term)> on_serving;          // called on the apply thread; may be null
     std::function<void(Term)> on_leader_stop;      // the same

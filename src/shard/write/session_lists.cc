@@ -56,6 +56,31 @@ struct SessionLists::Scan {
   std::string resume;  // in `begun`
 };
 
+absl::Status DescribeSessions(const storage::ReadView& view, std::vector<CopyId> copies, const v1::PlaceOfRecord& from,
+                              v1::DescribeResponse* response) {
+  constexpr int kRecordsInAPage = 100'000;
+  std::erase_if(copies, [&from](CopyId copy) { return copy.value() < from.copy_id(); });
+  std::ranges::sort(copies);
+  absl::flat_hash_map<uint64_t, int64_t> last_numbers;
+  int left = kRecordsInAPage;
+  for (auto copy = copies.begin(); copy != copies.end() && !response->has_next_record(); ++copy) {
+    const auto cursor = view.Retries(*copy, {copy->value() == from.copy_id() ? from.key() : "", std::nullopt});
+    for (; cursor->Valid() && left > 0; cursor->Next(), --left) {
+      int64_t& last = last_numbers[routing::NameOfSession(cursor->session())];
+      last = std::max(last, cursor->statement());
+    }
+    TERRANE_RETURN_IF_ERROR(cursor->status());
+    if (!cursor->Valid()) continue;
+    response->mutable_next_record()->set_copy_id(copy->value());
+    response->mutable_next_record()->set_key(PlaceOfRetry(*cursor));
+  }
+  for (const auto& [name, last] : last_numbers) {
+    response->mutable_dropped_sessions()->add_names(name);
+    response->mutable_dropped_sessions()->add_last_numbers(last);
+  }
+  return absl::OkStatus();
+}
+
 absl::StatusOr<std::optional<v1::SessionList>> SessionLists::Continue(const v1::FindRecordsRequest& request,
                                                                       std::span<const RecordPlace> places,
                                                                       std::span<const v1::RetryId> prepared,

@@ -9,6 +9,7 @@
 #include <span>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
@@ -25,6 +26,10 @@ struct RecordPlace {
   CopyId copy;
   KeyRange range;
 };
+
+// For the removal of a shard: one page of the sessions that have records in these whole copies. Blocks.
+absl::Status DescribeSessions(const storage::ReadView& view, std::vector<CopyId> copies,
+                              const terrane::v1::PlaceOfRecord& from, terrane::v1::DescribeResponse* response);
 
 // Thread-safe.
 class SessionLists {

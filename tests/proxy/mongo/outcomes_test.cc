@@ -96,6 +96,26 @@ TEST_F(OutcomesTest, OutlastsTheRemovalOfAShardAndSendsNoCommitToALaterOne) {
   EXPECT_EQ(Stored(), 1);
 }
 
+TEST_F(OutcomesTest, IsUnknownIfItsDroppedCollectionHasGoneWithAShard) {
+  StartWithOtherProxy({.shards = 1});
+  auto committed = Committed(1), forgotten = Open(2);
+  const auto insert = [this](int number) {
+    return Json(other_->Call(StrCat("{'insert': 'c', 'documents': [{}], 'lsid': {'id': {'$uuid': "
+                                    "'00000000-0000-4000-8000-000000000087'}}, 'txnNumber': {'$numberLong': '",
+                                    number, "'}}")));
+  };
+  EXPECT_THAT(insert(1), HasSubstr("'n': 1"));
+  Do("{'drop': 'c'}");
+  ASSERT_EQ(cluster_->processes().AddShard().value_or(""), "s2");
+  Terrane({"shard", "remove", "s1"});
+  EXPECT_EQ(committed.Try(kCommit, &*other_), "251 UnknownTransactionCommitResult");
+  EXPECT_EQ(committed.Commit(&*other_), "251 UnknownTransactionCommitResult");
+  EXPECT_EQ(forgotten.Try(kCommit, &*other_), kAborted);
+  EXPECT_THAT(insert(1), HasSubstr("on a shard that is removed"));
+  EXPECT_THAT(insert(2), HasSubstr("'n': 1"));
+  EXPECT_EQ(Stored(), 1);
+}
+
 TEST_F(OutcomesTest, NeedsADeadShardOnlyToSayAborted) {
   StartWithOtherProxy();
   auto committed = Committed(1);
