@@ -25,8 +25,8 @@ constexpr int64_t kMostTimesStored = 64;
 constexpr int64_t kNearInReserves = 4;
 // Deletes take space until a compaction. At this pace they need many of its rounds for the rest of the reserve.
 constexpr int64_t kSecondsForTheReserve = 100;
-// Well below the default deadline of the write that waits.
-constexpr std::chrono::seconds kLongestPauseForRoom(4);
+// Below the default deadline of the write that waits.
+constexpr std::chrono::seconds kLongestPauseForRoom(8);
 constexpr int64_t kUnknownRoom = INT64_MAX / 2;
 
 bool HasDocumentChange(const terrane::v1::WriteEntry& write) {
