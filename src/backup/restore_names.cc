@@ -10,21 +10,41 @@
 
 namespace terrane::tools {
 
-absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) {
-  std::map<std::string, const v1::Collection*> existing;
-  for (const v1::Collection& collection : present.collections()) existing[collection.name()] = &collection;
-  for (const v1::Collection& collection : part->collections()) {
-    TERRANE_RETURN_IF_ERROR(CheckCollectionName(collection.name()));
-    const auto old = existing.find(collection.name());
-    if (old == existing.end()) continue;
-    if (!replace_)
-      return FailedPrecondition(collection.name(), " exists. Choose another name with --as, or add --replace");
+RestoreNames::RestoreNames(client::Client* client, RestoreStep* step, const v1::Catalog& first, bool replace,
+                           client::CallOptions call)
+    : client_(*client), step_(*step), replace_(replace), call_(std::move(call)) {
+  for (const v1::Collection& collection : first.collections()) first_[collection.name()] = collection;
+}
+
+absl::Status RestoreNames::Take(const std::string& name) {
+  if (!taken_.insert(name).second) return absl::OkStatus();
+  TERRANE_RETURN_IF_ERROR(CheckCollectionName(name));
+  if (const auto old = first_.find(name); old != first_.end()) {
+    if (!replace_) return FailedPrecondition(name, " exists. Choose another name with --as, or add --replace");
     // A step that holds its writes ends by itself, and Close waits for that.
-    if (const v1::WriteGate& gate = old->second->write_gate();
+    if (const v1::WriteGate& gate = old->second.write_gate();
         gate.closed() && (gate.closed_by().empty() || !gate.holds_writes()))
-      return FailedPrecondition(collection.name(), " is closed to writes. Open it, or choose another name with --as");
-    replaced_[collection.name()] = old->second->id();
-    if (old->second->options().has_view_on()) replaced_views_.insert(collection.name());
+      return FailedPrecondition(name, " is closed to writes. Open it, or choose another name with --as");
+    replaced_[name] = old->second.id();
+    if (old->second.options().has_view_on()) replaced_views_.insert(name);
+  }
+  const std::string prefix = PrefixWhileRestored(name);
+  for (auto left = first_.lower_bound(prefix); left != first_.end() && left->first.starts_with(prefix); ++left) {
+    if (absl::Status dropped = client_.DropCollection(left->first, call_); !dropped.ok() && !absl::IsNotFound(dropped))
+      return dropped;
+  }
+  if (!replaced_.contains(name) || replaced_views_.contains(name)) return absl::OkStatus();
+  return Annotate(step_.Close(replaced_.at(name)), name);
+}
+
+absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) {
+  std::map<std::string, uint32_t> existing;
+  for (const v1::Collection& collection : present.collections()) existing[collection.name()] = collection.id();
+  for (const v1::Collection& collection : part->collections()) {
+    const std::string& name = collection.name();
+    TERRANE_RETURN_IF_ERROR(Take(name));
+    if (existing.contains(name) && !(replaced_.contains(name) && replaced_.at(name) == existing.at(name)))
+      return Annotate(CreatedMeanwhile(), name);
   }
   const std::string run = absl::BytesToHexString(NewUniqueBytes().substr(0, 4));
   const auto all = std::move(*part->mutable_collections());
@@ -34,19 +54,9 @@ absl::Status RestoreNames::Begin(const v1::Catalog& present, v1::Catalog* part) 
       views_.push_back(collection);
       continue;
     }
-    const std::string prefix = PrefixWhileRestored(collection.name());
-    for (auto left = existing.lower_bound(prefix); left != existing.end() && left->first.starts_with(prefix); ++left) {
-      if (absl::Status dropped = client_.DropCollection(left->first, call_);
-          !dropped.ok() && !absl::IsNotFound(dropped))
-        return dropped;
-    }
-    const std::string temporary = StrCat(prefix, run, "_", collection.id(), "_");
+    const std::string temporary = StrCat(PrefixWhileRestored(collection.name()), run, "_", collection.id(), "_");
     names_[temporary] = collection.name();
     (*part->add_collections() = collection).set_name(temporary);
-  }
-  for (const auto& [temporary, name] : names_) {
-    if (replaced_.contains(name) && !replaced_views_.contains(name))
-      TERRANE_RETURN_IF_ERROR(Annotate(step_.Close(replaced_.at(name)), name));
   }
   return absl::OkStatus();
 }
@@ -82,7 +92,10 @@ absl::Status RestoreNames::Rename(const std::string& temporary, const std::strin
   request.set_replace(replaced_.contains(name) && !replaced_views_.contains(name));
   request.set_step(step_.id());
   absl::Status renamed = client_.RenameCollection(request, call_).status();
-  if (!absl::IsAlreadyExists(renamed)) return renamed;
+  return absl::IsAlreadyExists(renamed) ? CreatedMeanwhile() : renamed;
+}
+
+absl::Status RestoreNames::CreatedMeanwhile() const {
   return FailedPrecondition("it was created meanwhile. Choose another name with --as, or ",
                             replace_ ? "repeat the command" : "add --replace");
 }

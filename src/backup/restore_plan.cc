@@ -79,12 +79,14 @@ absl::Status NarrowToPart(const RestoredPart& part, const std::string& drop, Res
   return absl::OkStatus();
 }
 
-absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const RestoredPart& part, const Tell& tell) {
+absl::StatusOr<RestorePlan> PlanSingleCopy(const BackupStore& store, const RestoredPart& part, const Announce& announce,
+                                           const Tell& tell) {
   RestorePlan plan;
   TERRANE_ASSIGN_OR_RETURN(plan.copy, ReadManifest(store, ""));
   plan.moment_ms = plan.copy.created_ms();
   *plan.catalog.mutable_catalog() = plan.copy.catalog();
   TERRANE_RETURN_IF_ERROR(NarrowToPart(part, "", &plan));
+  TERRANE_RETURN_IF_ERROR(announce(plan.catalog.catalog()));
   if (!part.only.empty()) plan.copy = CopyOfCollections(plan.copy, plan.catalog.catalog());
   TERRANE_RETURN_IF_ERROR(CheckDocumentFiles(store, "", plan.copy, tell));
   return plan;
@@ -155,9 +157,10 @@ absl::Status CheckAndSum(const v1::BackupManifest& copy, const CheckFiles& check
 
 absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
                                            const RestoredPart& part, bool everything, const CheckFiles& check,
-                                           const Tell& tell) {
+                                           const Announce& announce, const Tell& tell) {
   RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
   TERRANE_ASSIGN_OR_RETURN(SavedAround saved, ReadAround(store, base, EndOfMoment(moment_ms), everything));
+  TERRANE_RETURN_IF_ERROR(announce(saved.before.catalog()));
   std::vector<v1::CatalogChange> changes;
   TERRANE_RETURN_IF_ERROR(
       ReadArchivedChanges(store, base, EndOfMoment(moment_ms), [&](const v1::ArchivedChanges& file) {
@@ -169,6 +172,7 @@ absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::A
   for (const v1::ArchivedCatalog& later : saved.later) others.push_back(&later.catalog());
   plan.catalog = ExactCatalog(std::move(saved.before), changes, others);
   TERRANE_RETURN_IF_ERROR(NarrowToPart(part, DropsOfPart::Of(part, changes).Advice(part), &plan));
+  TERRANE_RETURN_IF_ERROR(announce(plan.catalog.catalog()));
   plan.copy = CopyOfCollections(saved.copy, plan.catalog.catalog());
   std::set<uint32_t> ids;
   for (const v1::Collection& collection : plan.catalog.catalog().collections()) ids.insert(collection.id());
@@ -181,11 +185,12 @@ absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::A
 
 absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::ArchivedBase& base, int64_t moment_ms,
                                        const RestoredPart& part, bool everything, const CheckFiles& check,
-                                       const Tell& tell) {
-  if (IsWrittenByShards(base)) return PlanShardFiles(store, base, moment_ms, part, everything, check, tell);
+                                       const Announce& announce, const Tell& tell) {
+  if (IsWrittenByShards(base)) return PlanShardFiles(store, base, moment_ms, part, everything, check, announce, tell);
   RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
   const uint64_t time = EndOfMoment(moment_ms);
   TERRANE_ASSIGN_OR_RETURN(SavedAround saved, ReadAround(store, base, time, everything));
+  TERRANE_RETURN_IF_ERROR(announce(saved.before.catalog()));
   const v1::BackupManifest& copy = saved.copy;
   CatalogAtMoment catalog(std::move(saved.before));
   DropsOfPart drops;
@@ -203,6 +208,7 @@ absl::StatusOr<RestorePlan> PlanMoment(const BackupStore& store, const v1::Archi
   TERRANE_RETURN_IF_ERROR(ReadArchivedChanges(store, base, everything ? UINT64_MAX : time, take));
   plan.catalog = catalog.Finish(saved.later, &plan.warnings);
   TERRANE_RETURN_IF_ERROR(NarrowToPart(part, drops.Advice(part), &plan));
+  TERRANE_RETURN_IF_ERROR(announce(plan.catalog.catalog()));
   if (!part.only.empty()) {
     plan.changes = 0;
     for (const v1::Collection& collection : plan.catalog.catalog().collections())
@@ -237,10 +243,10 @@ std::string RestorePlan::Mark() const {
 
 absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
                                         const std::string& mark, const RestoredPart& part, const CheckFiles& check,
-                                        const Tell& tell) {
+                                        const Announce& announce, const Tell& tell) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
   if (archive.format() == kSingleCopyFormat) {
-    if (!moment_ms) return PlanSingleCopy(store, part, tell);
+    if (!moment_ms) return PlanSingleCopy(store, part, announce, tell);
     return InvalidArgument(store.PathOf(""), " is a backup of format 1, which has only one moment; leave out --to");
   }
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
@@ -250,7 +256,7 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
     std::from_chars(mark.data() + archive.cluster().size() + 1, mark.data() + mark.size(), moment);
   for (auto base = bases.rbegin(); base != bases.rend(); ++base) {
     if (base->from_ms() <= moment && moment <= base->until_ms())
-      return PlanMoment(store, *base, moment, part, false, check, tell);
+      return PlanMoment(store, *base, moment, part, false, check, announce, tell);
   }
   std::string covered;
   for (const v1::ArchivedBase& base : bases)
@@ -262,7 +268,8 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
 
 absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
-  if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, {}, tell);
+  const Announce to_nobody = [](const v1::Catalog&) { return absl::OkStatus(); };
+  if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, {}, to_nobody, tell);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
   const CheckFiles check = [&store](uint32_t base, const v1::CheckFilesRequest& request, const auto& checked) {
     archive::StoredShardFiles files(&store, base);
@@ -270,7 +277,7 @@ absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Te
   };
   RestorePlan plan;
   for (const v1::ArchivedBase& base : bases) {
-    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, check, tell));
+    TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, check, to_nobody, tell));
   }
   return plan;
 }

@@ -43,12 +43,15 @@ struct RestorePlan {
 using CheckFiles = std::function<absl::StatusOr<v1::CheckedFiles>(uint32_t base, v1::CheckFilesRequest,
                                                                   const std::function<absl::Status(int64_t)>&)>;
 
+// Gets a catalog of the backup before any long work. If it is one from before the moment, that of the moment follows.
+using Announce = std::function<absl::Status(const v1::Catalog&)>;
+
 // Plans the restore of a moment, and checks the files that it needs. Without `moment_ms`, it is the moment of `mark` if that
 // names this backup, and otherwise the last one. kInvalidArgument: the backup does not cover the moment, or
 // lacks the part then.
 absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<int64_t> moment_ms,
                                         const std::string& mark, const RestoredPart& part, const CheckFiles& check,
-                                        const Tell& tell);
+                                        const Announce& announce, const Tell& tell);
 
 // Checks the files of all finished bases. Returns the plan for the last moment.
 absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell);

@@ -551,26 +551,56 @@ absl::StatusOr<v1::CheckedFiles> CheckByShards(client::Client& client, ShardJobs
   return jobs.Check({shards.begin(), shards.end()}, base, std::move(request), checked);
 }
 
-absl::Status RestorePart(client::Client& client, const BackupStore& store, ShardJobs& jobs, v1::Catalog present,
-                         const RestoreLayout::TagsOfShards& shards, const RestoreSettings& settings, const Tell& tell,
-                         RestorePlan* plan) {
-  FitZonesToShards(shards, plan);
-  if (!settings.hold_expiry) WarnOfExpiry(plan);
-  WarnOfNeighbours(settings.part, present, plan->catalog.catalog(), &plan->warnings);
-  RestoreStep step(&client, present, settings.call);
-  TERRANE_RETURN_IF_ERROR(
-      step.Begin(v1::CatalogStep::REPLACEMENT, StrCat("the restore of ", settings.part.NewNameOf(settings.part.only))));
-  RestoreNames names(&client, &step, settings.replace, settings.call);
-  TERRANE_RETURN_IF_ERROR(names.Begin(present, plan->catalog.mutable_catalog()));
-  present.clear_collections();
-  const Tell tell_names = [&](const std::string& line) { return tell(names.InText(line)); };
-  absl::Status status =
-      Restorer(&client, &store, &jobs, &step, plan, std::move(present), shards, &settings, &tell_names).Run();
-  if (status.ok()) status = names.Finish(plan->catalog.mutable_catalog());
-  if (!status.ok()) names.GiveUp();
-  for (std::string& warning : plan->warnings) warning = names.InText(warning);
-  return {status.code(), names.InText(std::string(status.message()))};
-}
+// It begins before the files are checked, so that the collections that it replaces take no writes meanwhile.
+class PartRestorer {
+ public:
+  PartRestorer(client::Client* client, const RestoreSettings* settings) : client_(*client), settings_(*settings) {}
+
+  // `saved` is a catalog of the backup. If the moment lacks one of its collections, that one opens at the end.
+  absl::Status Hold(const v1::Catalog& saved) {
+    const RestoredPart& part = settings_.part;
+    if (!step_) {
+      v1::Catalog present;
+      TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, settings_.call));
+      step_.emplace(&client_, present, settings_.call);
+      names_.emplace(&client_, &*step_, present, settings_.replace, settings_.call);
+      TERRANE_RETURN_IF_ERROR(
+          step_->Begin(v1::CatalogStep::REPLACEMENT, StrCat("the restore of ", part.NewNameOf(part.only))));
+    }
+    for (const v1::Collection& collection : saved.collections()) {
+      if (settings_.replace && part.Has(collection.name()) && !collection.temporary())
+        TERRANE_RETURN_IF_ERROR(names_->Take(part.NewNameOf(collection.name())));
+    }
+    return absl::OkStatus();
+  }
+
+  // Call it after Hold.
+  absl::Status Run(const BackupStore& store, ShardJobs& jobs, v1::Catalog present,
+                   const RestoreLayout::TagsOfShards& shards, const Tell& tell, RestorePlan* plan) {
+    FitZonesToShards(shards, plan);
+    if (!settings_.hold_expiry) WarnOfExpiry(plan);
+    WarnOfNeighbours(settings_.part, present, plan->catalog.catalog(), &plan->warnings);
+    TERRANE_RETURN_IF_ERROR(names_->Begin(present, plan->catalog.mutable_catalog()));
+    present.clear_collections();
+    const Tell tell_names = [&](const std::string& line) { return tell(names_->InText(line)); };
+    absl::Status status =
+        Restorer(&client_, &store, &jobs, &*step_, plan, std::move(present), shards, &settings_, &tell_names).Run();
+    if (absl::IsNotFound(status) && absl::IsAborted(step_->CheckOpen())) {
+      status = Aborted("the cluster has ended this restore, because it has not heard of the command for too long, or ",
+                       "another client took its collection. Nothing was replaced; repeat the command");
+    }
+    if (status.ok()) status = names_->Finish(plan->catalog.mutable_catalog());
+    if (!status.ok()) names_->GiveUp();
+    for (std::string& warning : plan->warnings) warning = names_->InText(warning);
+    return {status.code(), names_->InText(std::string(status.message()))};
+  }
+
+ private:
+  client::Client& client_;
+  const RestoreSettings& settings_;
+  std::optional<RestoreStep> step_;
+  std::optional<RestoreNames> names_;
+};
 
 }  // namespace
 
@@ -589,7 +619,11 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
   ShardJobs jobs(&client, &store, archive.writer(), settings.jobs, settings.call);
   const CheckFiles check = std::bind_front(&CheckByShards, std::ref(client), std::ref(jobs), std::cref(settings.call));
   const std::string mark = present.collections().empty() || !part.only.empty() ? "" : UnfinishedRestoreOf(present);
-  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, part, check, tell));
+  PartRestorer of_part(&client, &settings);
+  const Announce hold = [&](const v1::Catalog& saved) {
+    return part.only.empty() ? absl::OkStatus() : of_part.Hold(saved);
+  };
+  TERRANE_ASSIGN_OR_RETURN(RestorePlan plan, PlanRestore(store, settings.moment_ms, mark, part, check, hold, tell));
   if (settings.jobs.bytes_per_second > 0 && !plan.IsWrittenByShards())
     return InvalidArgument(
         "--max-rate: an older version has made this backup, and the command inserts its documents itself");
@@ -611,7 +645,7 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
     TERRANE_RETURN_IF_ERROR(
         Restorer(&client, &store, &jobs, &step, &plan, std::move(present), shards, &settings, &tell).Run());
   } else {
-    TERRANE_RETURN_IF_ERROR(RestorePart(client, store, jobs, std::move(present), shards, settings, tell, &plan));
+    TERRANE_RETURN_IF_ERROR(of_part.Run(store, jobs, std::move(present), shards, tell, &plan));
   }
   for (std::string& warning : jobs.TakeWarnings()) plan.warnings.push_back(std::move(warning));
   plan.relayed_bytes = jobs.relayed_bytes();
