@@ -35,11 +35,15 @@ Task<> AskShardOfView(const CallEnvironment* calls, NamedView view, const v1::Re
 }
 
 Task<> ConfirmView(const CallEnvironment* calls, NamedView view, const v1::ReadOptions& read, MonotonicTime deadline) {
+  bool accepts_known = read.or_stale();
   while (true) {
     const absl::Status answer = co_await AskShardOfView(calls, view, read, deadline);
     if (!rpc::IsUnanswered(answer) || IsCollectionReplaced(answer) || calls->in_flight->ended()) co_return answer;
+    // The shard has said that the view has changed, or is gone.
+    const v1::ErrorDetail::Reason reason = rpc::ReasonOf(answer);
+    if (reason == v1::ErrorDetail::STALE_NAME || reason == v1::ErrorDetail::STALE_ROUTE) accepts_known = false;
     const absl::Status refreshed = co_await Callback([&](auto then) {
-      read.or_stale() ? calls->refresher->RefreshUnlessAway(deadline, then) : calls->refresher->Refresh(deadline, then);
+      accepts_known ? calls->refresher->RefreshUnlessAway(deadline, then) : calls->refresher->Refresh(deadline, then);
     });
     if (refreshed.ok()) {
       const auto map = calls->table->Get();
