@@ -30,6 +30,7 @@ absl::Status Explain(client::Client& client, const absl::Status& status, std::st
     if (!list.ok()) return status;
     std::vector<std::string> names;
     for (const v1::CollectionInfo& info : list->collections()) names.push_back(info.collection().name());
+    if (std::ranges::count(names, collection) > 0) return status;  // it says why that one does not count
     std::string mean = DidYouMean(collection, names);
     const size_t others = names.size() - std::min(names.size(), kNamesShown);
     names.resize(names.size() - others);

@@ -123,6 +123,28 @@ def shards_hold_the_writes_of_a_proxy_that_is_cut_off(site: Site) -> None:
     assert insert_within(cut_off, 20_000) == 0
 
 
+def lock_ends_if_its_proxy_dies_before_the_answer(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "1", "--replicas", "1", "--metadata", "1", "--proxies", "2", secured=False)
+    dying, beside = cluster.mongo(serverSelectionTimeoutMS=1000).admin, cluster.mongo(proxy="p2")
+    assert insert_within(beside, 20_000) == 0
+
+    def locks() -> list[str]:
+        return str(cluster.ask("settings", "get", "writes.locks")["value"]).split()
+
+    assert dying.command("fsync", lock=True)["lockCount"] == 1
+    confirmed = locks()
+    cluster.run("cluster", "pause", "s1-a")
+    pool = concurrent.futures.ThreadPoolExecutor()
+    site.ends.callback(pool.shutdown, wait=False)
+    pool.submit(dying.command, "fsync", lock=True)
+    wait_until(lambda: sum(not word.startswith("waits:") for word in locks()) == 2, "the second lock waits for the shard")
+    cluster.run("cluster", "kill", "p1")
+    cluster.run("cluster", "resume", "s1-a")
+    wait_until(lambda: locks() == confirmed, "the second lock has ended")
+    assert insert_within(beside, 500) == TIME_IS_UP
+    assert beside.admin.command("fsyncUnlock")["lockCount"] == 0 and insert_within(beside, 20_000) == 0
+
+
 def single_node_can_be_copied(site: Site) -> None:
     node = Node(site, "n").start()
     client = driver(site, node)

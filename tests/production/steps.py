@@ -170,6 +170,24 @@ def check_other_clients_win(shop: Any, beside: Any) -> None:
         assert (shop[name].count_documents({}), list(shop[name].index_information()), shop[name].options()) == (2, ["_id_"], {}), name
 
 
+def check_aborts_leave_nothing_to_others(cluster: Cluster, shop: Any, beside: Any) -> None:
+    shop.create_collection("spread")
+    with shop.client.start_session() as session:
+        session.start_transaction()
+        shop.spread.create_index("mail", unique=True, session=session)
+        beside.client.admin.command("shardCollection", "shop.spread", key={"k": "hashed"})
+        assert "mail_1" not in shop.spread.index_information() and code_of(session.commit_transaction) == WRITE_CONFLICT
+
+        for end in session.abort_transaction, session.commit_transaction:
+            session.start_transaction()
+            shop.create_collection("words", collation={"locale": "en", "strength": 1}, session=session)
+            shop.words.insert_one({"_id": "own"}, session=session)
+            for command in ("insert", "shop.words", "{}"), ("collection", "rename", "shop.words", "shop.other"):
+                cluster.site.refused("yet; an open transaction creates it", *command, "--dir", "cluster")
+            end()
+        cluster.run("insert", "shop.words", "{}")
+
+
 def check_writes_outlast_aborts(cluster: Cluster, shop: Any, beside: Any) -> None:
     # The command line uses gRPC, which takes no collection from a transaction.
     session = create_in_transaction(shop, "unasked")
@@ -218,6 +236,7 @@ def transaction_owns_what_it_creates(site: Site) -> None:
     shop, beside = cluster.mongo().shop, cluster.mongo(proxy="p2").shop
     check_each_end_of_a_transaction(cluster, shop, beside)
     check_other_clients_win(shop, beside)
+    check_aborts_leave_nothing_to_others(cluster, shop, beside)
     check_writes_outlast_aborts(cluster, shop, beside)
     check_rival_creators_all_commit(site, shop, beside)
 
@@ -328,6 +347,17 @@ def restored_part_loses_no_write(site: Site) -> None:
     shop = cluster.mongo().shop
     replace = ("--only", "shop.users", "--replace")
     pool = threads(site)
+
+    # The check of the files takes 4 s too, and nothing is created before it ends.
+    stopped = begin_restore(cluster, "--only", "shop", "--replace")
+    wait_until(lambda: "writes to shop.users wait for the restore" in warnings_of(cluster), "the collections are closed")
+    assert not temporaries_of(shop)
+    wait_until(lambda: len(temporaries_of(shop)) == 2, "the restore has begun")
+    stopped.send_signal(signal.SIGSTOP)
+    shop.orders.insert_one({"_id": "after the lease"})
+    stopped.send_signal(signal.SIGCONT)
+    assert stopped.wait() != 0 and shop.orders.count_documents({}) == 2
+    assert "has not heard of" in (site.work / "restore.log").read_text(), (site.work / "restore.log").read_text()
 
     dying = begin_restore(cluster, *replace)
     wait_until(lambda: temporaries_of(shop), "the restore has begun")

@@ -17,15 +17,19 @@ namespace terrane::metadata {
 
 absl::Status NoSuchCollection(Node& node, const std::string& name) {
   std::vector<std::string> names;
+  bool is_uncommitted = false;
   node.Read([&](const State& state) {
+    const State::CollectionEntry* const own = state.FindCollection(name);
+    is_uncommitted = own != nullptr && !state.steps().CreatorsOf(own->record.id()).empty();
+    if (own != nullptr) return;
     // A user may lack the right to know the names in other databases.
     const bool among_all = state.users().empty() && state.collections().size() <= kMostHintedCollections;
     if (!among_all && DatabaseOf(name).empty()) return;
     for (const State::CollectionEntry* entry : state.CollectionsIn(among_all ? "" : DatabaseOf(name)))
       names.push_back(entry->record.name());
   });
-  return rpc::WithReason(NotFound("no collection ", name, DidYouMean(name, names)),
-                         v1::ErrorDetail::NO_SUCH_COLLECTION);
+  const std::string hint = is_uncommitted ? " yet; an open transaction creates it" : DidYouMean(name, names);
+  return rpc::WithReason(NotFound("no collection ", name, hint), v1::ErrorDetail::NO_SUCH_COLLECTION);
 }
 
 absl::StatusOr<v1::CreateCollectionResponse> CreateCollection(Node& node, CollectionBackend& backend,

@@ -5,6 +5,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/plural.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
@@ -155,6 +158,30 @@ void StepKeeper::Round(std::chrono::nanoseconds passed) {
     }
     if (!status.ok()) LogDebug("metadata", "cannot end a step yet", {{"step", step.what()}, {"status", status}});
   }
+  if (const absl::Status lifted = LiftAbandonedLocks(); !lifted.ok())
+    LogDebug("metadata", "cannot lift a lock of fsync yet", {{"status", lifted}});
+}
+
+absl::Status StepKeeper::LiftAbandonedLocks() {
+  v1::MetadataCommand command;
+  node_.Read([&command](const State& state) {
+    const std::vector<std::string> words = absl::StrSplit(state.Setting(kWriteLocksSetting), ' ', absl::SkipEmpty());
+    std::vector<std::string> rest = words;
+    for (const std::string& word : words) {
+      if (!word.starts_with(kWaitingLockPrefix)) continue;
+      const std::string lock = word.substr(kWaitingLockPrefix.size());
+      if (uint64_t step = 0; absl::SimpleAtoi(lock, &step) && state.steps().Find(step) != nullptr) continue;
+      std::erase(rest, word);
+      std::erase(rest, lock);
+    }
+    if (rest.size() == words.size()) return;
+    command.mutable_set_setting()->set_name(kWriteLocksSetting);
+    command.mutable_set_setting()->set_expected(state.Setting(kWriteLocksSetting));
+    command.mutable_set_setting()->set_value(absl::StrJoin(rest, " "));
+  });
+  if (!command.has_set_setting()) return absl::OkStatus();
+  command.set_request_id(NewUniqueBytes());
+  return node_.Commit(std::move(command), node_.clock()->Now() + kPatienceOfSteps).status();
 }
 
 absl::Status StepKeeper::Renew(uint64_t step) {
@@ -228,6 +255,21 @@ absl::Status StepKeeper::MakeWay(const std::string& name, bool wants_bare, Monot
   TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
   TERRANE_ASSIGN_OR_RETURN(const bool is_decided, Contest(contest, wants_bare, deadline));
   return is_decided ? absl::OkStatus() : Unavailable("a transaction that has created ", name, " is just ending");
+}
+
+absl::Status StepKeeper::UndoIndexesOf(const std::string& name, MonotonicTime deadline) {
+  std::vector<uint64_t> rivals;
+  node_.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(name);
+    for (const auto& [id, step] : state.steps().open()) {
+      const CatalogStep::Part* const part = entry != nullptr ? PartOf(step, entry->record.id()) : nullptr;
+      if (part != nullptr && part->role() == CatalogStep::Part::INDEXED && !part->indexes().empty() &&
+          step.stage() == CatalogStep::RUNNING)
+        rivals.push_back(id);
+    }
+  });
+  for (const uint64_t id : rivals) TERRANE_RETURN_IF_ERROR(Undo(id, CatalogStep::RUNNING, deadline));
+  return absl::OkStatus();
 }
 
 absl::StatusOr<bool> StepKeeper::Contest(const StepContest& contest, bool wants_bare, MonotonicTime deadline) {

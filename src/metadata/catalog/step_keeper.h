@@ -40,9 +40,14 @@ class StepKeeper {
   // one, that transaction loses it, as in MongoDB. But if both want a bare one (step_table.h), it stays for both.
   // kUnavailable: the transaction is committing.
   absl::Status MakeWay(const std::string& name, bool wants_bare, MonotonicTime deadline);
+  // Call it before a resharding, which would copy the indexes that open transactions have given this collection. It undoes
+  // those transactions. The state refuses the resharding if one is left.
+  absl::Status UndoIndexesOf(const std::string& name, MonotonicTime deadline);
 
  private:
   void Round(std::chrono::nanoseconds passed);
+  // Lifts the locks of fsyncLock whose steps have ended before they were confirmed.
+  absl::Status LiftAbandonedLocks();
   absl::Status Serve(const v1::StepChange& change, const std::string& request_id, v1::CatalogStepResponse* response,
                      MonotonicTime deadline);
   // Returns false while another transaction still has the collection.

@@ -111,6 +111,7 @@ class CollectionsService final : public v1::Collections::CallbackService {
   grpc::ServerUnaryReactor* Reshard(grpc::CallbackServerContext* context, const v1::ReshardRequest* request,
                                     v1::ReshardingStatus* response) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) {
+      TERRANE_RETURN_IF_ERROR(steps_.UndoIndexesOf(request->name(), call.DeadlineOr(kDefaultDeadline)));
       return Fill(StartResharding(node_, *request, call.DeadlineOr(kDefaultDeadline)), response);
     });
   }

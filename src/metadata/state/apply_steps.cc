@@ -45,7 +45,7 @@ class Transition::Steps {
       case Command::kShardCollection:
         return Guard(Named(command.shard_collection().name()), Use::kTakeAway, step);
       case Command::kStartResharding:
-        return Guard(Named(command.start_resharding().collection()), Use::kTakeAway, step);
+        return Guard(Named(command.start_resharding().collection()), Use::kReshard, step);
       case Command::kCreateIndex:
         return Guard(Named(command.create_index().collection()), Use::kChange, step);
       case Command::kConfigureCollection:
@@ -91,7 +91,7 @@ class Transition::Steps {
   using Step = v1::CatalogStep;
   using Part = Step::Part;
   // What a command does to a collection.
-  enum class Use : uint8_t { kChange, kTakeAway, kDrop };
+  enum class Use : uint8_t { kChange, kTakeAway, kReshard, kDrop };
 
   static uint64_t StepOf(const Command& command) {
     // At most one of them is set.
@@ -477,14 +477,16 @@ class Transition::Steps {
     if (collection == nullptr || (own != nullptr && PartOf(*own, collection->id()) != nullptr)) return absl::OkStatus();
     for (const auto& [id, step] : table_.open()) {
       if (const Part* const part = PartOf(step, collection->id()))
-        TERRANE_RETURN_IF_ERROR(GuardPart(*collection, use, step, part->role()));
+        TERRANE_RETURN_IF_ERROR(GuardPart(*collection, use, step, *part));
     }
     return absl::OkStatus();
   }
 
-  absl::Status GuardPart(const v1::Collection& collection, Use use, const Step& step, Part::Role role) {
-    if (role == Part::CLOSED) return MustWait(collection, step);
-    if (role == Part::INDEXED) return absl::OkStatus();
+  absl::Status GuardPart(const v1::Collection& collection, Use use, const Step& step, const Part& part) {
+    if (part.role() == Part::CLOSED) return MustWait(collection, step);
+    // An undo would not find the copies that a resharding makes of the indexes.
+    if (part.role() == Part::INDEXED)
+      return use == Use::kReshard && !part.indexes().empty() ? MustWait(collection, step) : absl::OkStatus();
     if (step.kind() == Step::TRANSACTION) {
       if (use == Use::kDrop || (IsBare(collection) && step.stage() != Step::UNDOING)) return absl::OkStatus();
       if (step.stage() != Step::RUNNING) return MustWait(collection, step);

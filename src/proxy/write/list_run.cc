@@ -7,6 +7,8 @@
 #include "common/base/mutex.h"
 #include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
+#include "proxy/transaction/step_owner.h"
+#include "proxy/transaction/transaction.h"
 #include "proxy/within_rights.h"
 #include "proxy/write/all_matches.h"
 #include "proxy/write/earlier_attempts.h"
@@ -378,6 +380,32 @@ class ListRun {
   absl::Status refusal_ ABSL_GUARDED_BY(mutex_);      // preferably one that may pass again
 };
 
+// If another client's open transaction has created the collection with a collation, no document may enter. The undo would have
+// to keep the collation with the document.
+bool MayKeepForeignCollation(const StatementContext& context, const WriteList& list) {
+  if (context.collection->collation.is_simple()) return false;
+  const auto map = context.environment->calls->table->Get();
+  if (!IsOfOpenTransaction(map->FindCollection(context.collection->id))) return false;
+  const auto in = context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
+  const auto step = in != nullptr ? in->transaction->step() : nullptr;
+  if (step != nullptr && step->noted().contains(context.collection->id)) return false;
+  return std::ranges::any_of(list.statements, [](const ListedStatement& statement) {
+    return statement.kind == v1::WriteStatement::INSERT || statement.upsert;
+  });
+}
+
+// Succeeds if that transaction has ended meanwhile.
+Task<> CheckCreatorHasEnded(const StatementContext& context, const WriteList& list) {
+  v1::CatalogStepRequest::Contest contest;
+  contest.set_collection_id(context.collection->id.value());
+  contest.set_wish(v1::CatalogStepRequest::Contest::LOOK);
+  const absl::Status looked =
+      co_await Callback([&](auto then) { Contest(*context.environment, contest, context.deadline, then); });
+  if (!looked.ok() || !MayKeepForeignCollation(context, list)) co_return looked;
+  co_return rpc::WithReason(NotFound("no collection ", list.collection, " yet; an open transaction creates it"),
+                            v1::ErrorDetail::NO_SUCH_COLLECTION);
+}
+
 }  // namespace
 
 Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer* answer) {
@@ -388,6 +416,7 @@ Task<> RunWriteList(StatementContext context, const WriteList& list, WriteAnswer
     absl::Status repeated = co_await RepeatWithoutCollection(context, allowed.list(), answer);
     co_return allowed.Finish(std::move(repeated), answer);
   }
+  if (MayKeepForeignCollation(context, list)) TERRANE_CO_RETURN_IF_ERROR(co_await CheckCreatorHasEnded(context, list));
   ListRun run(std::move(context), allowed.list(), answer);
   absl::Status status = co_await run.Run();
   co_return allowed.Finish(std::move(status), answer);

@@ -13,11 +13,34 @@
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/host.h"
 #include "proxy/mongo/monitoring/activity.h"
+#include "proxy/statement.h"
+#include "proxy/transaction/step_owner.h"
 
 namespace terrane::mongo {
 namespace {
 
 using WriteLocks = std::vector<std::string>;
+
+std::string WaitingWord(std::string_view lock) {
+  return StrCat(kWaitingLockPrefix, lock);
+}
+
+bool IsConfirmed(const WriteLocks& locks, const std::string& word) {
+  return !word.starts_with(kWaitingLockPrefix) && std::ranges::count(locks, WaitingWord(word)) == 0;
+}
+
+// A lock can have two words.
+int64_t CountLocks(const WriteLocks& locks) {
+  return std::ranges::count_if(locks, [&locks](const std::string& word) {
+    return word.starts_with(kWaitingLockPrefix) || IsConfirmed(locks, word);
+  });
+}
+
+void EraseLock(std::string_view word, WriteLocks* locks) {
+  const std::string lock(word.substr(word.starts_with(kWaitingLockPrefix) ? kWaitingLockPrefix.size() : 0));
+  std::erase(*locks, lock);
+  std::erase(*locks, WaitingWord(lock));
+}
 
 Task ReadWriteLocks(Command& command, std::string* setting) {
   v1::ListSettingsRequest request;
@@ -36,7 +59,7 @@ Task ChangeWriteLocks(Command& command, const std::function<absl::Status(WriteLo
     TERRANE_CO_RETURN_IF_ERROR(co_await ReadWriteLocks(command, request.mutable_expected()));
     WriteLocks locks = absl::StrSplit(request.expected(), ' ', absl::SkipEmpty());
     TERRANE_CO_RETURN_IF_ERROR(change(locks));
-    *count = std::ssize(locks);
+    *count = CountLocks(locks);
     request.set_value(absl::StrJoin(locks, " "));
     request.set_change_id(NewUniqueBytes());
     const absl::Status status = co_await CallAdminAsProxy(command, request, &response);
@@ -102,21 +125,32 @@ void AnswerLock(Command& command, std::string_view warning, int64_t count) {
 
 Task LockCluster(Command& command, MonotonicTime limit) {
   TERRANE_CO_RETURN_IF_ERROR(NeedsVersion02(command, "the lock of fsync"));
-  const bool shards_obey = command.shared.proxy.routes->Get()->feature_level() >= kVersion03Level;
-  const std::string own = NewUniqueId();
-  const std::string waiting = shards_obey ? StrCat(kWaitingLockPrefix, own) : own;
+  // Until the lock is confirmed, it ends with this step. So a proxy that dies leaves none (docs/internals/steps.md).
+  const std::shared_ptr<proxy::StepOwner> step = proxy::StepOwner::New(&command.shared.proxy.documents->environment());
+  const bool shards_obey = step != nullptr;
+  if (shards_obey) {
+    v1::CatalogStep record;
+    record.set_what("fsyncLock");
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallbackOnLoop([&](const frames::Done& done) { step->Begin(record, done); }));
+  }
+  const std::string own = shards_obey ? StrCat(step->id()) : NewUniqueId();
+  const std::string waiting = shards_obey ? WaitingWord(own) : own;
   int64_t count = 0;
   const std::function<absl::Status(WriteLocks&)> add = [&](WriteLocks& locks) {
     locks.push_back(waiting);
     return absl::OkStatus();
   };
   const std::function<absl::Status(WriteLocks&)> give_to_shards = [&](WriteLocks& locks) {
-    std::ranges::replace(locks, waiting, own);
+    if (std::ranges::count(locks, waiting) > 0) locks.push_back(own);
     return absl::OkStatus();
   };
+  const std::function<absl::Status(WriteLocks&)> confirm = [&](WriteLocks& locks) {
+    if (std::erase(locks, waiting) > 0) return absl::OkStatus();
+    return Aborted(
+        "fsync has not locked, because another client has lifted the lock, or this proxy was silent for too long");
+  };
   const std::function<absl::Status(WriteLocks&)> take_back = [&](WriteLocks& locks) {
-    std::erase(locks, waiting);
-    std::erase(locks, own);
+    EraseLock(own, &locks);
     return absl::OkStatus();
   };
   absl::Status status = co_await ChangeWriteLocks(command, add, &count);
@@ -125,6 +159,11 @@ Task LockCluster(Command& command, MonotonicTime limit) {
   if (status.ok()) status = co_await AwaitRunningWrites(command, limit, /*at_all_proxies=*/true);
   if (status.ok() && shards_obey) status = co_await ChangeWriteLocks(command, give_to_shards, &count);
   if (status.ok() && shards_obey) status = co_await AwaitShardsLock(command, own, limit);
+  if (status.ok() && shards_obey) status = co_await ChangeWriteLocks(command, confirm, &count);
+  if (shards_obey) {
+    const absl::Status ended = co_await CallbackOnLoop([&](const frames::Done& done) { step->Undo(done); });
+    ended.IgnoreError();  // then its lease ends it
+  }
   if (!status.ok()) {
     const absl::Status lifted = co_await ChangeWriteLocks(command, take_back, &count);
     co_return lifted.ok() ? status : Annotate(status, "writes may stay locked until db.fsyncUnlock()");
@@ -197,7 +236,9 @@ Task Fsync(Command& command) {
 Task FsyncUnlock(Command& command) {
   const std::function<absl::Status(WriteLocks&)> lift = [](WriteLocks& locks) {
     if (locks.empty()) return Error(Code::kIllegalOperation, "fsyncUnlock called when not locked");
-    locks.erase(locks.begin());
+    // The others belong to clients that still wait.
+    const auto confirmed = std::ranges::find_if(locks, [&locks](const auto& word) { return IsConfirmed(locks, word); });
+    EraseLock(confirmed != locks.end() ? *confirmed : locks.front(), &locks);
     return absl::OkStatus();
   };
   Host* const host = command.shared.host;
