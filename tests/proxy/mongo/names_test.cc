@@ -198,6 +198,38 @@ TEST_F(NamesTest, CutOffProxyUsesNoOutdatedViewOrCollation) {
   EXPECT_THAT(Other("{'count': 'c'}"), HasSubstr("'n': 2"));
 }
 
+TEST_F(NamesTest, SecondaryPreferenceUsesNoViewThatItsShardCallsOutdated) {
+  StartTwoProxies();
+  for (const char* name : {"changed", "dropped"}) Do(StrCat("{'create': '", name, "', 'viewOn': 'c', 'pipeline': []}"));
+  Do("{'create': 'copy'}");
+  CutOff();
+  Do("{'collMod': 'changed', 'viewOn': 'c', 'pipeline': [{'$match': {'_id': 0}}]}");
+  Do("{'drop': 'dropped'}");
+  constexpr char kPreference[] = ", '$readPreference': {'mode': 'secondaryPreferred'}}";
+  // It succeeds once the proxy has given up on the metadata service.
+  ASSERT_TRUE(testing::Await([&] { return HasSucceeded(other_->Call(StrCat("{'find': 'missing'", kPreference))); }));
+  for (const char* command : {"{'find': 'changed'", "{'find': 'dropped'",
+                              "{'aggregate': 'changed', 'pipeline': [{'$merge': 'copy'}], 'cursor': {}"})
+    EXPECT_FALSE(HasSucceeded(other_->Call(Within(StrCat(command, kPreference), 1000)))) << command;
+  EXPECT_EQ(CountOf("copy"), 0);
+}
+
+TEST_F(NamesTest, PipelineThatWritesUsesNoViewThatNobodyConfirms) {
+  StartTwoProxies(/*shards=*/2);
+  Do("{'create': 'view', 'viewOn': 'c', 'pipeline': []}");
+  Do("{'create': 'copy'}");
+  const bool is_on_first = IsHomeOnFirstShard();
+  for (const char* name : {"t.c", "t.copy"})
+    Terrane({"chunk", "move", name, "--key", R"({"_id": 1})", "--to", is_on_first ? "s2" : "s1", "--wait"});
+  CutOff();
+  ASSERT_TRUE(cluster_->processes().Kill(is_on_first ? "s1-a" : "s2-a").ok());
+  constexpr char kPreference[] = ", '$readPreference': {'mode': 'secondaryPreferred'}}";
+  ASSERT_TRUE(testing::Await([&] { return HasSucceeded(other_->Call(StrCat("{'find': 'view'", kPreference))); }));
+  const std::string merge = StrCat("{'aggregate': 'view', 'pipeline': [{'$merge': 'copy'}], 'cursor': {}", kPreference);
+  EXPECT_FALSE(HasSucceeded(other_->Call(Within(merge, 1000))));
+  EXPECT_EQ(CountOf("copy"), 0);
+}
+
 TEST_F(NamesTest, ViewIsReadWhileTheShardOfItsDatabaseIsAway) {
   StartTwoProxies(/*shards=*/2);
   Do("{'create': 'view', 'viewOn': 'c', 'pipeline': []}");

@@ -25,7 +25,7 @@ class OutcomesTest : public DriverTransactionsTest {
   }
   WireTransaction Open(int id) {
     auto transaction = Begin();
-    EXPECT_EQ(transaction.Try(Setting(id, 1)), "ok");
+    EXPECT_EQ(transaction.Try(Setting(id, ++changes_)), "ok");
     return transaction;
   }
   WireTransaction Committed(int id) {
@@ -39,6 +39,7 @@ class OutcomesTest : public DriverTransactionsTest {
   }
 
   std::optional<WireClient> other_;
+  int changes_ = 0;
 };
 
 TEST_F(OutcomesTest, FindsACommitAndKeepsOutOneThatItHasCalledAborted) {
@@ -100,9 +101,10 @@ TEST_F(OutcomesTest, IsUnknownIfItsDroppedCollectionHasGoneWithAShard) {
   StartWithOtherProxy({.shards = 1});
   auto committed = Committed(1), forgotten = Open(2);
   const auto insert = [this](int number) {
-    return Json(other_->Call(StrCat("{'insert': 'c', 'documents': [{}], 'lsid': {'id': {'$uuid': "
-                                    "'00000000-0000-4000-8000-000000000087'}}, 'txnNumber': {'$numberLong': '",
-                                    number, "'}}")));
+    return Json(
+        other_->Call(StrCat("{'insert': 'c', 'documents': [{}], 'lsid': {'id': {'$uuid': "
+                            "'00000000-0000-4000-8000-000000000087'}}, 'txnNumber': {'$numberLong': '",
+                            number, "'}}")));
   };
   EXPECT_THAT(insert(1), HasSubstr("'n': 1"));
   Do("{'drop': 'c'}");
@@ -139,6 +141,21 @@ TEST_F(OutcomesTest, IsUnknownInAReplicaSetUntilTheUpgradeIsFinished) {
   auto committed = Committed(1);
   EXPECT_EQ(committed.Try(kCommit, &*other_), "251 UnknownTransactionCommitResult");
   EXPECT_EQ(committed.Commit(&*other_), "ok");
+}
+
+TEST_F(OutcomesTest, OnlyADriversMissingTokenMeansNoChangeUntilTheUpgradeIsFinished) {
+  using local_cluster::Role;
+  const std::string older = StrCat("--test-feature-level=", kVersion02Level);
+  StartWithOtherProxy(
+      {.shards = 1, .flags = {{Role::kMetadata, {older}}, {Role::kShard, {older}}, {Role::kProxy, {older}}}});
+  EXPECT_EQ(Committed(1).Try(kCommit, &*other_), "251 UnknownTransactionCommitResult");
+
+  auto reader = Begin();
+  EXPECT_EQ(reader.Try("{'find': 'c'}"), "ok");
+  EXPECT_EQ(reader.Commit(&*other_), kAborted);
+  EXPECT_THAT(other_->Run("{'hello': 1, 'client': {'driver': {'name': 'd', 'version': '1'}, 'os': {'type': 'Linux'}}}"),
+              HasSubstr("'ok': 1"));
+  EXPECT_EQ(reader.Try(kCommit, &*other_), kAborted);
 }
 
 TEST_F(OutcomesTest, RefusalsLeaveATransactionAsItWas) {

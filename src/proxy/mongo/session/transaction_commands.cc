@@ -23,7 +23,8 @@ absl::Status WithCommittedCode(absl::Status status) {
 Task RunInTransaction(Command& command, const std::function<Task()>& statement) {
   proxy::Transactions& transactions = *command.shared.proxy.transactions;
   const v1::Locking locking = command.FollowsMongoDb() ? v1::LOCKS_FULLY : v1::LOCKS_BRIEFLY;
-  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking, command.Author())
+  const auto found = command.starts_transaction ? transactions.Begin(*command.transaction_id, locking, command.Author(),
+                                                                     command.FollowsMongoDb())
                                                 : transactions.Find(*command.transaction_id);
   if (!found.ok())
     co_return command.starts_transaction ? WithCode(found.status(), Code::kConflictingOperationInProgress)
@@ -49,9 +50,12 @@ Task RunInTransaction(Command& command, const std::function<Task()>& statement) 
 Task CommitTransaction(Command& command) {
   const std::optional<ValueView> given = FindDirect(command.arguments.Document("recoveryToken"), "outcomeAt");
   std::optional<std::string_view> token = given && given->type() == Type::kBinary ? given->AsBinary() : "";
+  // A driver returns the token to a mongos, so without one it has changed nothing. It sends none to a replica set. Another
+  // client may just have left it out.
+  const bool returns_tokens = command.shared.topology.set_name().empty() &&
+                              (command.peer.introduced || command.arguments.Any("recoveryToken").has_value());
   TERRANE_CO_RETURN_IF_ERROR(ReadEndOfTransaction(command));
-  // Drivers send none to a replica set.
-  if (token->empty() && !command.shared.topology.set_name().empty()) token.reset();
+  if (token->empty() && !returns_tokens) token.reset();
   TERRANE_CO_RETURN_IF_ERROR(co_await PrepareCreations(command));
   absl::Status status = co_await CallbackOnLoop([&](frames::Done done) {
     command.shared.proxy.transactions->Commit(command.call(), *command.transaction_id, token, std::move(done));
