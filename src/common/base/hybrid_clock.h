@@ -6,6 +6,7 @@
 #pragma once
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <cstdint>
 #include <mutex>
@@ -24,20 +25,38 @@ constexpr WallTime WallOfHybrid(uint64_t time) {
   return WallTime(time >> 16);
 }
 
+// The times that leave the remainder `number` if divided by `step`. Shards with different lanes never give the same time.
+struct TimeLane {
+  // A millisecond has 1,024 times in such a lane. Further shards share lanes.
+  static constexpr uint32_t kLongestStep = 64;
+
+  // A power of two, so lanes that differ still do when the step grows.
+  static constexpr uint32_t StepFor(size_t shards) {
+    return std::bit_ceil(static_cast<uint32_t>(std::min<size_t>(shards, kLongestStep)));
+  }
+  constexpr uint64_t FirstFrom(uint64_t time) const { return time + (number + step - time % step) % step; }
+
+  uint32_t number = 0;
+  uint32_t step = 1;
+};
+
 // Thread-safe; never blocks.
 class HybridClock {
  public:
   // Times from other machines are accepted up to this far ahead of Present().
   static constexpr std::chrono::milliseconds kMaxAhead{500};
+  // A client moves this clock at most so far ahead. That leaves the rest of kMaxAhead to servers with slower clocks.
+  static constexpr std::chrono::milliseconds kClientAhead{200};
 
   explicit HybridClock(const Clock* clock, std::chrono::milliseconds max_ahead = kMaxAhead)
       : clock_(clock), max_ahead_(max_ahead) {}
 
-  // Greater than all times that this clock has returned or accepted before.
-  uint64_t Next() {
+  // Greater than all times that this clock has returned or accepted before. The caller also gets the `span` times after it.
+  uint64_t Next(TimeLane lane = {}, uint64_t span = 0) {
     std::lock_guard lock(mutex_);
-    last_ = std::max(last_ + 1, HybridSpan(PresentLocked()));
-    return last_;
+    const uint64_t time = lane.FirstFrom(std::max(last_ + 1, HybridSpan(PresentLocked())));
+    last_ = time + span;
+    return time;
   }
   // The greatest time that this clock has returned or accepted. 0: none yet.
   uint64_t Latest() {
@@ -60,7 +79,7 @@ class HybridClock {
     std::lock_guard lock(mutex_);
     last_ = std::max(last_, time);
   }
-  // Accepts a time from another process or a client. Returns false, and ignores the time, if it is too far ahead. A time
+  // Accepts a time from another process of the cluster. Returns false, and ignores the time, if it is too far ahead. A time
   // that this clock has reached already is always accepted.
   bool ObserveForeign(uint64_t time) {
     std::lock_guard lock(mutex_);
@@ -71,6 +90,18 @@ class HybridClock {
     }
     last_ = time;
     return true;
+  }
+  // Accepts a client's time, or returns how long its request must wait before it tries again. Ignores a time that is so far
+  // ahead that no process of this cluster can have given it.
+  std::chrono::milliseconds ObserveClient(uint64_t time) {
+    std::lock_guard lock(mutex_);
+    if (time <= last_) return {};
+    const std::chrono::milliseconds ahead = WallOfHybrid(time) - PresentLocked();
+    if (ahead > max_ahead_) has_refused_ = true;
+    if (ahead > kFarAhead) return {};
+    if (ahead > kClientAhead) return ahead - kClientAhead;
+    last_ = time;
+    return {};
   }
   // How far a time is ahead of Present(); negative: it has passed.
   std::chrono::milliseconds Ahead(uint64_t time) { return WallOfHybrid(time) - Present(); }
@@ -91,7 +122,7 @@ class HybridClock {
     std::lock_guard lock(mutex_);
     if (present > PresentLocked()) run_ = Run{present, clock_->Now()};
   }
-  // Whether ObserveForeign has refused a time since the last call. Another process may have begun to run ahead.
+  // Whether a time was too far ahead since the last call. Another process may have begun to run ahead.
   bool TakeRefusal() {
     std::lock_guard lock(mutex_);
     return std::exchange(has_refused_, false);

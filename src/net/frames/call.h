@@ -117,6 +117,7 @@ class Call {
     bool equal_ids = true;          // a new document may have the `_id` of one with another shard key on its shard
     bool newest_names = false;  // without the metadata service, the collections that the proxy knows are all there are
     bool default_deadline = false;  // its reads wait longer for a shard that may come back
+    bool unchanged_locks = false;   // a write that leaves its document as it is passes the locks of transactions
   };
   Waivers& waivers() const { return waivers_; }
 

@@ -42,6 +42,16 @@ std::optional<MonotonicTime> DeadlineIn(const Header& header) {
   return Clock::System()->Now() + std::chrono::milliseconds(header.number);
 }
 
+class LoopAlarm final : public Loop::Watcher {
+ public:
+  explicit LoopAlarm(std::function<void()> ring) : ring_(std::move(ring)) {}
+  void OnReady(uint32_t) override {}
+  void OnTime() override { ring_(); }
+
+ private:
+  const std::function<void()> ring_;
+};
+
 }  // namespace
 
 struct ServerConnection::Running {
@@ -51,6 +61,7 @@ struct ServerConnection::Running {
         method(its_method),
         id(header.call),
         counted(header.method >= kFirstOfApplications),
+        time(header.time),
         call(deadline),
         request(method.request->New()),
         response(method.response->New()) {}
@@ -59,7 +70,9 @@ struct ServerConnection::Running {
   const Methods::Method& method;
   const uint32_t id;
   const bool counted;
+  const uint64_t time;
   size_t bytes = 0;
+  std::shared_ptr<LoopAlarm> alarm;  // while it waits for the client's time
   Call call;
   const std::unique_ptr<MessageLite> request;
   const std::unique_ptr<MessageLite> response;
@@ -145,9 +158,6 @@ void ServerConnection::Begin(const Header& header, std::string_view payload, std
   if (method == nullptr) return refuse(server_.options().methods->Missing(header.method));
   if (running_.contains(header.call)) return Close();  // the client breaks the rules
   if (!server_.BeginRequest()) return Send({.kind = Kind::kRefusal, .call = header.call, .time = Time()});
-  if (header.time != 0 && server_.options().hybrid_clock != nullptr) {
-    server_.options().hybrid_clock->ObserveForeign(header.time);
-  }
   auto running = std::make_unique<Running>(std::static_pointer_cast<ServerConnection>(shared_from_this()), header,
                                            *method, deadline);
   running->bytes = payload.size();
@@ -173,6 +183,15 @@ Arrival ServerConnection::ArrivalOf(const Running& running) {
 }
 
 void ServerConnection::Admit(Running* running) {
+  if (HybridClock* const clock = server_.options().hybrid_clock; clock != nullptr && running->time != 0) {
+    if (!running->counted) {
+      clock->ObserveForeign(running->time);
+    } else if (const std::chrono::milliseconds wait = clock->ObserveClient(running->time); wait.count() > 0) {
+      if (running->call.cancelled()) return End(running, absl::CancelledError("the call was cancelled"));
+      running->alarm = std::make_shared<LoopAlarm>([this, running] { Admit(running); });
+      return loop()->WakeAt(Clock::System()->Now() + wait, running->alarm);
+    }
+  }
   Gate* const gate = server_.options().gate;
   if (gate == nullptr || gate->Ready(ArrivalOf(*running))) return Enter(running, absl::OkStatus());
   gate->AwaitReady(running->call, [this, running](const absl::Status& ready) {

@@ -2,6 +2,7 @@
 
 #include <google/protobuf/message_lite.h>
 #include <grpc/grpc_security_constants.h>
+#include <grpcpp/alarm.h>
 #include <grpcpp/generic/async_generic_service.h>
 
 #include <map>
@@ -11,25 +12,29 @@
 #include "absl/strings/str_replace.h"
 #include "common/base/mutex.h"
 #include "net/rpc/credentials.h"
+#include "net/rpc/hybrid_time.h"
+#include "net/rpc/peer_gate.h"
 
 namespace terrane::rpc {
 namespace {
 
 struct GuardedContext final : grpc::CallbackServerContext {
-  explicit GuardedContext(frames::Gate* its_gate) : gate(its_gate) {}
+  GuardedContext(frames::Gate* its_gate, HybridClock* its_clock) : gate(its_gate), clock(its_clock) {}
   ~GuardedContext() override {
     for (const auto& then : at_end) then();
   }
   frames::Gate* const gate;
+  HybridClock* const clock;
   std::vector<std::function<void()>> at_end;
+  std::vector<std::shared_ptr<grpc::Alarm>> alarms;  // the call may end before Alarm::Set has returned
   frames::Origin origin;
   frames::Arrival arrival{.origin = &origin};
 };
 
 class GuardedContexts final : public grpc::ContextAllocator {
  public:
-  explicit GuardedContexts(frames::Gate* gate) : gate_(gate) {}
-  grpc::CallbackServerContext* NewCallbackServerContext() override { return new GuardedContext(gate_); }
+  GuardedContexts(frames::Gate* gate, HybridClock* clock) : gate_(gate), clock_(clock) {}
+  grpc::CallbackServerContext* NewCallbackServerContext() override { return new GuardedContext(gate_, clock_); }
   grpc::GenericCallbackServerContext* NewGenericCallbackServerContext() override {
     return new grpc::GenericCallbackServerContext();
   }
@@ -38,6 +43,7 @@ class GuardedContexts final : public grpc::ContextAllocator {
 
  private:
   frames::Gate* const gate_;
+  HybridClock* const clock_;
 };
 
 class RequestNoter final : public grpc::experimental::Interceptor {
@@ -100,18 +106,34 @@ void ReadOrigin(GuardedContext* context) {
   if (metadata.contains(kPassedOnKey)) origin.claim = frames::Origin::Claim::kPassedOn;
 }
 
+std::chrono::milliseconds ObserveClient(const GuardedContext& context) {
+  const uint64_t time = context.clock == nullptr ? 0 : TimeIn(context.client_metadata());
+  return time == 0 || IsInternalMethod(context.arrival.method) ? std::chrono::milliseconds(0)
+                                                               : context.clock->ObserveClient(time);
+}
+
+void AdmitAfter(std::chrono::milliseconds wait, GuardedContext* context, frames::Call* call, const frames::Done& then) {
+  const auto alarm = std::make_shared<grpc::Alarm>();
+  context->alarms.push_back(alarm);
+  alarm->Set(gpr_time_from_millis(wait.count(), GPR_TIMESPAN), [=](bool) {
+    call->cancelled() ? then(absl::CancelledError("the call was cancelled")) : Admit(context, call, then);
+  });
+}
+
 }  // namespace
 
 std::unique_ptr<grpc::experimental::ServerInterceptorFactoryInterface> GuardCalls(frames::Gate* gate,
+                                                                                  HybridClock* clock,
                                                                                   grpc::ServerBuilder* builder) {
-  builder->SetContextAllocator(std::make_unique<GuardedContexts>(gate));
+  builder->SetContextAllocator(std::make_unique<GuardedContexts>(gate, clock));
   return std::make_unique<RequestNoters>();
 }
 
 void Admit(grpc::CallbackServerContext* context, frames::Call* call, const frames::Done& then) {
   auto* const guarded = dynamic_cast<GuardedContext*>(context);
-  if (guarded == nullptr || guarded->gate == nullptr)
-    return then(absl::OkStatus());  // the call comes from within this process
+  if (guarded == nullptr) return then(absl::OkStatus());
+  if (const auto wait = ObserveClient(*guarded); wait.count() > 0) return AdmitAfter(wait, guarded, call, then);
+  if (guarded->gate == nullptr) return then(absl::OkStatus());  // the call comes from within this process
   ReadOrigin(guarded);
   if (guarded->gate->Ready(guarded->arrival)) return then(guarded->gate->Enter(guarded->arrival, call));
   guarded->gate->AwaitReady(*call, [guarded, call, then](const absl::Status& ready) {

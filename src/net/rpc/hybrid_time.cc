@@ -4,6 +4,7 @@
 #include <string>
 
 #include "absl/strings/numbers.h"
+#include "net/rpc/peer_gate.h"
 
 namespace terrane::rpc {
 namespace {
@@ -16,13 +17,7 @@ void Write(HybridClock* clock, std::multimap<std::string, std::string>* metadata
 }
 
 void Read(HybridClock* clock, const std::multimap<grpc::string_ref, grpc::string_ref>* metadata) {
-  if (metadata == nullptr) return;
-  const auto found = metadata->find(kHybridTimeKey);
-  uint64_t time = 0;
-  if (found == metadata->end() ||
-      !absl::SimpleAtoi(absl::string_view(found->second.data(), found->second.size()), &time))
-    return;
-  clock->ObserveForeign(time);
+  if (const uint64_t time = metadata == nullptr ? 0 : TimeIn(*metadata); time != 0) clock->ObserveForeign(time);
 }
 
 class TimeOfRequest final : public grpc::experimental::Interceptor {
@@ -44,9 +39,9 @@ class TimeOfRequest final : public grpc::experimental::Interceptor {
 
 class TimeOfAnswer final : public grpc::experimental::Interceptor {
  public:
-  explicit TimeOfAnswer(HybridClock* clock) : clock_(clock) {}
+  TimeOfAnswer(HybridClock* clock, bool is_internal) : clock_(clock), is_internal_(is_internal) {}
   void Intercept(InterceptorBatchMethods* methods) override {
-    if (methods->QueryInterceptionHookPoint(InterceptionHookPoints::POST_RECV_INITIAL_METADATA)) {
+    if (is_internal_ && methods->QueryInterceptionHookPoint(InterceptionHookPoints::POST_RECV_INITIAL_METADATA)) {
       Read(clock_, methods->GetRecvInitialMetadata());
     }
     if (methods->QueryInterceptionHookPoint(InterceptionHookPoints::PRE_SEND_STATUS)) {
@@ -57,6 +52,7 @@ class TimeOfAnswer final : public grpc::experimental::Interceptor {
 
  private:
   HybridClock* const clock_;
+  const bool is_internal_;
 };
 
 class ClientFactory final : public grpc::experimental::ClientInterceptorFactoryInterface {
@@ -73,8 +69,8 @@ class ClientFactory final : public grpc::experimental::ClientInterceptorFactoryI
 class ServerFactory final : public grpc::experimental::ServerInterceptorFactoryInterface {
  public:
   explicit ServerFactory(HybridClock* clock) : clock_(clock) {}
-  grpc::experimental::Interceptor* CreateServerInterceptor(grpc::experimental::ServerRpcInfo*) override {
-    return new TimeOfAnswer(clock_);
+  grpc::experimental::Interceptor* CreateServerInterceptor(grpc::experimental::ServerRpcInfo* info) override {
+    return new TimeOfAnswer(clock_, info->method() != nullptr && IsInternalMethod(info->method()));
   }
 
  private:
@@ -82,6 +78,13 @@ class ServerFactory final : public grpc::experimental::ServerInterceptorFactoryI
 };
 
 }  // namespace
+
+uint64_t TimeIn(const std::multimap<grpc::string_ref, grpc::string_ref>& metadata) {
+  const auto found = metadata.find(kHybridTimeKey);
+  if (found == metadata.end()) return 0;
+  uint64_t time = 0;
+  return absl::SimpleAtoi(absl::string_view(found->second.data(), found->second.size()), &time) ? time : 0;
+}
 
 std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> TimesOfClient(HybridClock* clock) {
   std::vector<std::unique_ptr<grpc::experimental::ClientInterceptorFactoryInterface>> factories;

@@ -76,6 +76,10 @@ bool IsOtherCluster(const absl::Status& status) {
   return absl::IsUnavailable(status) && MessageOf(status).find(kOtherCluster) != std::string_view::npos;
 }
 
+bool IsInternalMethod(std::string_view method) {
+  return CallersOf(method, Holder::kNode) != 0;
+}
+
 bool PeerGate::IsOneOf(const frames::Origin& origin, unsigned callers) const {
   if (!origin.certificate) return admits_without_certificate_ || (own_ == Holder::kUnnamed && bindings_.admits_any());
   if (origin.certificate->holder == Holder::kUnnamed) return bindings_.Admits(*origin.certificate);

@@ -18,6 +18,9 @@ namespace terrane::rpc {
 absl::Status OtherCluster();
 bool IsOtherCluster(const absl::Status& status);
 
+// Whether only processes of the cluster call it. `method` is as in frames::Arrival.
+bool IsInternalMethod(std::string_view method);
+
 class PeerGate final : public frames::Gate {
  public:
   // `own`: what the certificate of this process is for. The others are those of ServerOptions.

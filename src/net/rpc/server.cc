@@ -176,7 +176,7 @@ absl::StatusOr<std::unique_ptr<Server>> Server::Start(const ServerOptions& optio
                                             options.cluster, options.shard);
     if (options.tls.accepts_both()) impl->gate->AdmitPeersWithoutCertificate();
   }
-  interceptors.push_back(GuardCalls(impl->gate.get(), &builder));
+  interceptors.push_back(GuardCalls(impl->gate.get(), options.hybrid_clock, &builder));
   builder.experimental().SetInterceptorCreators(std::move(interceptors));
   frames::FeedReceiver* const receiver = FeedReceiverAmong(services);
   const bool shares = listens && (options.methods != nullptr || receiver != nullptr || options.tls.accepts_both()) &&

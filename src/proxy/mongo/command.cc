@@ -99,10 +99,7 @@ v1::WriteAuthor Command::Author() {
 
 void Command::ReadTimes() {
   const std::string_view concern = arguments.Document("readConcern");
-  // The clock ignores a time that is far ahead.
-  const uint64_t seen = std::max(HybridTimeOf(FindDirect(arguments.Document("$clusterTime"), "clusterTime")),
-                                 HybridTimeOf(FindDirect(concern, "afterClusterTime")));
-  if (seen != 0) shared.proxy.hybrid_clock->ObserveForeign(seen);
+  if (!arguments.Document("$clusterTime").empty()) tells_time = true;
   if (concern.empty() || Arguments("readConcern", concern).Text("level") != "snapshot") return;
   // Drivers repeat the concern of a snapshot session here. But a cursor has its snapshot already.
   if (name == "getMore" || name == "killCursors") return;
@@ -216,6 +213,7 @@ absl::Status Command::End(absl::Status status) {
 absl::Status Command::ReadCommonOptions() {
   call_->waivers().shard_key = true;
   call_->waivers().equal_ids = !FollowsMongoDb();
+  call_->waivers().unchanged_locks = FollowsMongoDb();
   arguments.Ignore({name, "$db", "comment", "apiDeprecationErrors"});
   arguments.Refuse({"encryptionInformation"});
   ReadSession();

@@ -10,6 +10,7 @@
 #include "proxy/mongo/commands.h"
 #include "proxy/mongo/monitoring/counting.h"
 #include "proxy/mongo/outages.h"
+#include "proxy/mongo/protocol/cluster_time.h"
 #include "proxy/mongo/rights.h"
 #include "proxy/mongo/server/default_concerns.h"
 #include "proxy/mongo/server/refusals.h"
@@ -164,6 +165,23 @@ Task RunWhenUsersAreKnown(Command& command, const KnownCommand* known, std::opti
   co_return co_await RunUnlessLocked(command, known, need);
 }
 
+Task RunWhenReady(Command& command, const KnownCommand* known) {
+  const std::optional<access::Need> need = NeedOf(command, known == nullptr ? kEveryone : known->right);
+  const bool needs_users = need || (known != nullptr && known->right.needs_users);
+  if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
+  return RunUnlessLocked(command, known, need);
+}
+
+Task RunAfterTime(Command& command, const KnownCommand* known, uint64_t time) {
+  while (true) {
+    const std::chrono::milliseconds wait = command.shared.proxy.hybrid_clock->ObserveClient(time);
+    if (wait.count() == 0) co_return co_await RunWhenReady(command, known);
+    if (command.cancelled()) co_return absl::CancelledError("the proxy is shutting down");
+    TERRANE_CO_RETURN_IF_ERROR(co_await CallbackOnLoop(
+        [&](const frames::Done& done) { command.shared.timer.After(wait, [done] { done(absl::OkStatus()); }); }));
+  }
+}
+
 }  // namespace
 
 Task Dispatch(Command& command) {
@@ -176,10 +194,10 @@ Task Dispatch(Command& command) {
                            command.value.type() == Type::kInt64 &&
                            command.shared.cursors.AwaitsChanges(command.value.AsInt64());
   command.ReadTimeLimit();
-  const std::optional<access::Need> need = NeedOf(command, known == nullptr ? kEveryone : known->right);
-  const bool needs_users = need || (known != nullptr && known->right.needs_users);
-  if (needs_users && !command.shared.proxy.guard->users().known()) return RunWhenUsersAreKnown(command, known, need);
-  return RunUnlessLocked(command, known, need);
+  const uint64_t time = command.request.problem.ok() ? TimeOfClient(command.request.command) : 0;
+  if (time != 0 && command.shared.proxy.hybrid_clock->ObserveClient(time).count() > 0)
+    return RunAfterTime(command, known, time);
+  return RunWhenReady(command, known);
 }
 
 absl::Status AdmitForCheck(Command& command, const KnownCommand* known, bool in_transaction) {
