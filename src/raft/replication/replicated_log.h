@@ -18,6 +18,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/clock.h"
+#include "common/base/hybrid_clock.h"
 #include "common/base/ids.h"
 #include "common/limits/feature_level.h"
 #include "raft/replication/state_machine.h"
@@ -188,6 +189,7 @@ class ReplicatedLog {
     std::function<absl::Status(const std::filesystem::path&)> check_file;
 
     Clock* clock = Clock::System();
+    HybridClock* hybrid = nullptr;      // see election_time.h; null: elections carry no time
     FileSystem* file_system = nullptr;  // null: this machine's
     Transport* transport = nullptr;     // required if there are several members; must outlive the log
     // Adds what only the owner knows to this replica's condition. Called a few times a second; must not block.
@@ -243,9 +245,10 @@ class ReplicatedLog {
   // lead or is not ready. One round of messages serves all waiting calls.
   virtual void ReadIndex(std::function<void(absl::Status)> done) = 0;
 
-  // Whether a read may be answered now without ReadIndex: this replica leads and is ready, and no other one can lead,
+  // For how long a read may be answered without ReadIndex: this replica leads and is ready, and no other one can lead,
   // because a majority has recently promised to elect none (leases, docs/internals/raft.md). Cheap.
-  virtual bool HasLease() const = 0;
+  virtual std::chrono::nanoseconds LeaseLeft() const = 0;
+  bool HasLease() const { return LeaseLeft().count() > 0; }
 
   // Committed entries may wait a moment, so that many are applied together. Call this if a request waits for their effect
   // without a `done` or a ReadIndex of its own.

@@ -40,6 +40,7 @@ struct PeerBatch {
   std::string address;  // see raft.proto
   std::string held_up;  // see raft.proto
   std::optional<v1::ReplicaCondition> condition;
+  uint64_t hybrid_time = 0;  // see raft.proto
 };
 
 class CheckpointSink;

@@ -6,6 +6,7 @@
 #include "common/base/start_number.h"
 #include "common/base/status.h"
 #include "common/runtime/logging.h"
+#include "raft/replication/election_time.h"
 
 namespace terrane::replication {
 
@@ -42,6 +43,7 @@ void BatchHandler::Handle(PeerBatch batch) {
     if (membership_.NoteCaller(batch.from)) options_.transport->SetMember({batch.from, batch.address});
   }
   if (!CheckAcknowledged(&batch)) return;
+  if (batch.hybrid_time != 0 && options_.hybrid != nullptr) TakeTimeOfElection(batch.hybrid_time, options_.hybrid);
   for (raft::Message& message : batch.messages) message.directory = batch.start.incarnation;
   if (batch.acknowledged != start_) {
     // `echo` is a clock value from an earlier start of this replica. The machine may have restarted since, and its

@@ -1,9 +1,11 @@
 #include "raft/replication/replica/outbox.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
 #include "common/runtime/logging.h"
+#include "raft/replication/election_time.h"
 
 namespace terrane::replication {
 namespace {
@@ -24,7 +26,7 @@ void Outbox::SendLocked(std::vector<raft::Message> messages) {
       PeerBatch batch = MakeBatchLocked(message.to);
       batch.acknowledged = {message.directory, 0};
       batch.messages.push_back(std::move(message));
-      options_.transport->Send(std::move(batch), true);
+      PostLocked(std::move(batch), true);
       continue;
     }
     lanes[{message.to, message.IsUrgent()}].push_back(std::move(message));
@@ -53,6 +55,12 @@ void Outbox::SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vect
   // A joiner's log may end where the configuration names an earlier directory of the peer, which would then ignore it.
   if (greeting && batch.joining) batch.acknowledged = {};
   batch.messages = std::move(messages);
+  PostLocked(std::move(batch), urgent);
+}
+
+void Outbox::PostLocked(PeerBatch batch, bool urgent) {
+  if (options_.hybrid != nullptr && std::ranges::any_of(batch.messages, CarriesTime))
+    batch.hybrid_time = options_.hybrid->Latest();
   options_.transport->Send(std::move(batch), urgent);
 }
 

@@ -34,6 +34,7 @@ class Outbox : private ReplicaPart {
  private:
   void SendBatchLocked(ReplicaId to, bool greeting, bool urgent, std::vector<raft::Message> messages)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex());
+  void PostLocked(PeerBatch batch, bool urgent) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex());
 
   const StartId start_;
   const Membership& membership_ ABSL_GUARDED_BY(mutex());

@@ -203,9 +203,10 @@ void Replica::ReadIndex(std::function<void(absl::Status)> done) {
   done(LogStopped());
 }
 
-bool Replica::HasLease() const {
+std::chrono::nanoseconds Replica::LeaseLeft() const {
   const MonotonicTime until = published_.lease_until();
-  return !shared_.IsDead() && Now() < until;
+  const MonotonicTime now = Now();
+  return !shared_.IsDead() && now < until ? until - now : std::chrono::nanoseconds(0);
 }
 
 absl::Status Replica::TransferLeadership(ReplicaId to) {

@@ -64,7 +64,7 @@ class Replica final : public ReplicatedLog, private PeerReceiver {
   void Propose(Term term, std::string data, std::function<void(ProposeResult)> done, Early early) override;
   LeaderState Leader() const override { return published_.Leader(); }
   void ReadIndex(std::function<void(absl::Status)> done) override;
-  bool HasLease() const override;
+  std::chrono::nanoseconds LeaseLeft() const override;
   void Hurry() override { apply_.Hurry(); }
   Position Applied() const override { return apply_.applied(); }
   Position Committed() const override { return published_.committed(); }
