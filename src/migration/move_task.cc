@@ -20,6 +20,7 @@ Milliseconds* TimedShard(Observations* seen, StepKind kind) {
     case StepKind::kSetIndexes:
     case StepKind::kFenceReads:
     case StepKind::kComplete:
+    case StepKind::kPassTime:
     case StepKind::kOwn:
     case StepKind::kRelease:
     case StepKind::kDropTarget:
@@ -143,7 +144,8 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
     state.answer = std::get<v1::StepResponse>(std::move(*answer));
     if (Milliseconds* timed = TimedShard(&seen, kind)) *timed = now - sent;
     if (kind == StepKind::kFence) seen.fence_answered = now;
-    if (kind == StepKind::kComplete || kind == StepKind::kFenceReads) seen.switch_answered = now;
+    if (kind == StepKind::kComplete || kind == StepKind::kFenceReads || kind == StepKind::kPassTime)
+      seen.switch_answered = now;
   }
 }
 

@@ -114,6 +114,8 @@ std::string_view NameOf(StepKind kind) {
       return "fence reads";
     case StepKind::kComplete:
       return "complete";
+    case StepKind::kPassTime:
+      return "pass time";
     case StepKind::kOwn:
       return "own";
     case StepKind::kRelease:
@@ -160,8 +162,8 @@ Plan NextStep(const v1::Migration& record, const Observations& seen) {
   }
   if (stage == Stage::kFencing && DeadlinePassed(context)) {
     std::string why = StrCat("the switch did not finish within ", record.max_pause_ms(), " ms");
-    for (StepKind kind : {StepKind::kFence, StepKind::kComplete, StepKind::kFenceReads}) {
-      if (seen.step(kind).answer) continue;
+    for (StepKind kind : {StepKind::kFence, StepKind::kComplete, StepKind::kFenceReads, StepKind::kPassTime}) {
+      if (seen.step(kind).answer || (kind == StepKind::kPassTime && seen.step(kind).tries == 0)) continue;
       StrAppend(&why, ": no answer to '", NameOf(kind), "'");
       if (!seen.step(kind).error.ok()) StrAppend(&why, ", last error ", FromAbsl(seen.step(kind).error.message()));
       break;

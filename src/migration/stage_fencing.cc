@@ -1,6 +1,7 @@
 // FENCING. Writers wait during this stage, and in the end readers too. First the source fences writes (F). Then the
 // target applies everything up to F and completes its copy (K). Once it has almost reached F, the source fences reads
-// (G) at the same time. Then the move is committed. So only three syncs follow one another.
+// (G) at the same time. Then the target learns the source's time, and the move is committed. So only three syncs follow one
+// another.
 #include <algorithm>
 
 #include "common/base/status.h"
@@ -106,8 +107,7 @@ void PlanFencing(StageContext& context) {
   *complete.mutable_digest() = f->digest();
   for (const std::string& endpoint : seen.context.source_endpoints) complete.add_source_endpoints(endpoint);
   complete.set_token(record.token());
-  const v1::StepResponse* k =
-      context.Once(StepKind::kComplete, record.target(), std::move(complete), TimeLeft(context));
+  const v1::StepResponse* k = context.Once(StepKind::kComplete, record.target(), complete, TimeLeft(context));
 
   const v1::StepResponse* g = nullptr;
   if (TargetNearFence(context) && seen.pause_at != "fencing.read_fence") {
@@ -121,6 +121,12 @@ void PlanFencing(StageContext& context) {
     context.Poll(StepKind::kImport, record.target(), context.ImportRequest(), milliseconds(2));
   }
   if (k == nullptr || g == nullptr) return;
+  // K covers only the time of F, but the source has promised its readers until G that later writes get later times.
+  if (g->time() != 0 && record.source() != record.target()) {
+    context.Wait("the target takes over the source's time");
+    complete.set_after_time(g->time());
+    if (context.Once(StepKind::kPassTime, record.target(), std::move(complete), TimeLeft(context)) == nullptr) return;
+  }
   if (seen.pause_at == "fencing.commit") return context.Wait("setting test.pause_at holds the commit");
   if (record.wish() == v1::Migration::REHEARSAL) return context.Propose(EndRehearsal(context, *k));
   context.Wait("the metadata service commits");

@@ -19,6 +19,7 @@ enum class StepKind {
   kFence,
   kFenceReads,
   kComplete,
+  kPassTime,  // brings the target past the time of the source's last read
   kOwn,
   kRelease,
   kEndAttemptSource,
@@ -26,7 +27,7 @@ enum class StepKind {
   kDropTarget,
   kDropSource,
 };
-inline constexpr int kStepKinds = 14;
+inline constexpr int kStepKinds = 15;
 
 std::string_view NameOf(StepKind kind);
 

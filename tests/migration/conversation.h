@@ -86,8 +86,9 @@ class Conversation {
     return std::get<Request>(found->second.request);
   }
 
-  void Answer(StepKind kind, uint64_t position = 1) {
+  void Answer(StepKind kind, uint64_t position = 1, uint64_t time = 0) {
     v1::StepResponse response;
+    response.set_time(time);
     response.set_position(position);
     response.mutable_digest()->mutable_documents()->set_low(99);
     End(kind, StepAnswer(response));

@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "conversation.h"
+#include "net/rpc/status.h"
 
 namespace terrane::migration {
 namespace {
@@ -216,6 +217,21 @@ TEST(NextStepTest, TheLastAttemptAborts) {
   move.Commit();
   move.Pass(2000);
   EXPECT_EQ(move.Proposes(), "abort");
+}
+
+TEST(NextStepTest, TheCommitWaitsUntilTheTargetHasPassedTheTimeOfTheLastRead) {
+  Conversation move;
+  move.ReachFencing();
+  move.Answer(StepKind::kFence, 200, /*time=*/50);
+  move.Answer(StepKind::kFenceReads, 201, /*time=*/70);
+  move.Answer(StepKind::kComplete, 300, /*time=*/60);
+  ASSERT_EQ(move.InFlight(), "pass time@s2");
+  move.Fail(StepKind::kPassTime, rpc::WithReason(absl::FailedPreconditionError("ahead"), v1::ErrorDetail::CLOCK_AHEAD));
+  move.Pass(50);
+  EXPECT_EQ(move.Proposes(), "");
+  EXPECT_EQ(move.Asked<v1::CompleteStep>(StepKind::kPassTime).after_time(), 70u);
+  move.Answer(StepKind::kPassTime);
+  EXPECT_EQ(move.Proposes(), "commit");
 }
 
 TEST(NextStepTest, T07_AnUnknownOutcomeOfTheCommitKeepsTheFence) {

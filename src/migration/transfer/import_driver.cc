@@ -146,7 +146,15 @@ v1::VerifyStatus ImportDriver::Verify(bool restart) {
     verify_ = std::make_unique<VerifyRun>(&host_, source_.get(), options,
                                           [this](auto run, auto done) { Post(std::move(run), std::move(done)); });
   }
-  return verify_->Status();
+  v1::VerifyStatus status = verify_->Status();
+  const MigrationId move = move_.id;
+  lock.unlock();
+  if (!status.done() || !status.equal() || has_old_versions_ || !host_.lacks_old_versions) return status;
+  const std::shared_ptr<const Ownership> ownership = host_.ownership();
+  const OwnedChunk* const chunk = ownership->FindImport(copy_, move);
+  has_old_versions_ = chunk == nullptr || !host_.lacks_old_versions(*chunk);
+  status.set_done(has_old_versions_);
+  return status;
 }
 
 absl::StatusOr<EntryResult> ImportDriver::Complete(const v1::CompleteStep& step, std::chrono::nanoseconds timeout) {

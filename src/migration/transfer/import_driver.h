@@ -66,7 +66,8 @@ class ImportDriver {
   void Adjust(const terrane::v1::ImportStep& step);
   terrane::v1::ImportStatus Status() const;
 
-  // Starts the verification if this attempt has none, or again with `restart`. Returns its progress.
+  // Starts the verification if this attempt has none, or again with `restart`. Returns its progress. It counts as done only
+  // when the shard also has the chunk's old versions.
   terrane::v1::VerifyStatus Verify(bool restart);
 
   // Applies everything up to F, then K. Blocks. May be repeated.
@@ -143,7 +144,8 @@ class ImportDriver {
   int64_t recent_bytes_ = 0;             // received since recent_since_
   MonotonicTime recent_since_{0};
   std::unique_ptr<VerifyRun> verify_;
-  std::mutex verify_start_;  // held by the caller of Verify; taken before mutex_
+  std::mutex verify_start_;        // held by the caller of Verify; taken before mutex_
+  bool has_old_versions_ = false;  // under verify_start_
   std::thread thread_;
 };
 

@@ -33,6 +33,8 @@ struct ImportHost {
   // Takes over the locks that open transactions have at the source (TransactionPath). Does not block. Null: the shard
   // has no transactions.
   std::function<void(CopyId, const terrane::v1::HandedLocks*)> take_over_locks;
+  // Whether the shard still copies the chunk's old versions, for which snapshots would wait after the switch. Null: never.
+  std::function<bool(const OwnedChunk&)> lacks_old_versions;
   std::string shard;  // this one's name, which the source passes on to the holders of those locks
   Clock* clock = Clock::System();
   // For hosts without threads, such as the simulator: waits until `ready` returns true or the time is over, and returns

@@ -168,6 +168,11 @@ class MoveService final : public v1::ShardMove::CallbackService {
   }
   ServerUnaryReactor* Complete(CallbackServerContext* context, const v1::CompleteStep* request,
                                v1::StepResponse* response) override {
+    if (request->after_time() != 0) {
+      return rpc::RunUnary(context, nullptr, [this, request](const rpc::Call&, rpc::Done done) {
+        core_.transactions->PromiseTime(request->after_time(), std::move(done));
+      });
+    }
     return rpc::RunBlocking(context, steps_, [this, request, response](const rpc::Call& call) -> absl::Status {
       if (const auto term = core_.proposer->ServingTerm(); !term.ok()) return term.status();
       auto result = imports_.Complete(*request, call.DeadlineOr(std::chrono::seconds(2)));
@@ -210,6 +215,7 @@ class MoveService final : public v1::ShardMove::CallbackService {
     response->set_position(result.position.value());
     *response->mutable_digest() = storage::ToProto(result.digest);
     response->set_applied(core_.store->AppliedPosition().value());
+    response->set_time(core_.proposer->NextTime());
     absl::Status status = ToStatus(result, move);
     if (!status.ok() && move.id.value() != 0) {
       LogInfo("shard", "refused a step of a move",
