@@ -20,6 +20,7 @@
 #include "storage/disk_watch.h"
 #include "storage/failed_reads.h"
 #include "storage/file_room.h"
+#include "storage/flush_hook.h"
 #include "storage/memtable_filler.h"
 #include "storage/read_errors.h"
 
@@ -317,6 +318,7 @@ absl::StatusOr<std::shared_ptr<Database>> Database::Open(const std::filesystem::
   database->compaction_room_ = std::make_shared<CompactionRoom>(options);
   db_options.listeners.push_back(database->compaction_room_);
   db_options.listeners.push_back(database->file_room_);
+  if (options.flush_hook != nullptr) db_options.listeners.push_back(options.flush_hook);
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   rocksdb::DB* db = nullptr;
   rocksdb::Status status = rocksdb::DB::Open(db_options, path.string(), descriptors, &handles, &db);

@@ -8,6 +8,7 @@
 #include "common/base/status.h"
 #include "storage/database.h"
 #include "storage/disk_env.h"
+#include "storage/scratch_database.h"
 #include "storage/views.h"
 
 namespace terrane::storage {
@@ -125,16 +126,36 @@ absl::StatusOr<std::filesystem::path> Layout::Import(const std::filesystem::path
 }
 
 std::filesystem::path Layout::NextScratch() {
-  return directory_ / StrCat(kScratchPrefix, ++scratches_);
+  std::error_code ignored;
+  while (true) {
+    std::filesystem::path next = directory_ / StrCat(kScratchPrefix, ++scratches_);
+    if (!std::filesystem::exists(next, ignored)) return next;
+  }
+}
+
+std::optional<std::filesystem::path> Layout::KeptScratch() const {
+  std::optional<std::filesystem::path> last;
+  auto last_time = std::filesystem::file_time_type::min();
+  std::error_code error;
+  for (const auto& entry : std::filesystem::directory_iterator(directory_, error)) {
+    if (!entry.path().filename().string().starts_with(kScratchPrefix)) continue;
+    const auto time = std::filesystem::last_write_time(entry.path() / kMarkOfKeptScratch, error);
+    if (error || time < last_time) continue;
+    last = entry.path();
+    last_time = time;
+  }
+  return last;
 }
 
 void Layout::RemoveLeftovers() const {
   absl::StatusOr<std::filesystem::path> current = Current();
   if (!current.ok()) return;
+  const std::optional<std::filesystem::path> kept = KeptScratch();
   std::error_code ignored;
   for (const auto& entry : std::filesystem::directory_iterator(directory_, ignored)) {
     std::string name = entry.path().filename().string();
-    if (entry.path() != *current && (IsDatabaseName(name) || name == kCreating || name.starts_with(kScratchPrefix))) {
+    if (entry.path() != *current && entry.path() != kept &&
+        (IsDatabaseName(name) || name == kCreating || name.starts_with(kScratchPrefix))) {
       std::filesystem::remove_all(entry.path(), ignored);
     }
   }

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <filesystem>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -39,8 +40,10 @@ class Layout {
 
   // The name for a new scratch table. Thread-safe.
   std::filesystem::path NextScratch();
+  // The scratch table that an earlier process has kept last.
+  std::optional<std::filesystem::path> KeptScratch() const;
 
-  // Removes scratch tables, databases that are not current, links of interrupted ingests, and incomplete files.
+  // Removes the other scratch tables, databases that are not current, links of interrupted ingests, and incomplete files.
   void RemoveLeftovers() const;
 
   std::filesystem::path segments() const { return directory_ / "segments"; }

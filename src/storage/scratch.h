@@ -1,4 +1,4 @@
-// A sorted table on disk for data that need not survive its process. It belongs to no replica's state.
+// A sorted table on disk for data that may get lost. It belongs to no replica's state.
 #pragma once
 
 #include <cstdint>
@@ -32,7 +32,7 @@ class ScratchCursor {
   virtual std::string_view value() const = 0;
 };
 
-// Thread-safe. Blocks on the disk. The destructor removes the files.
+// Thread-safe. Blocks on the disk. The destructor removes the files, unless the table is kept.
 class Scratch {
  public:
   virtual ~Scratch() = default;
@@ -40,6 +40,10 @@ class Scratch {
   virtual std::unique_ptr<ScratchCursor> NewCursor() const = 0;
   // Records with earlier stamps may vanish from now on. Does not block.
   virtual void ForgetBefore(uint64_t stamp) = 0;
+  // Makes all records durable that were put before, and leaves the table to the next process. Keep only one at a time.
+  virtual absl::Status Keep() = 0;
+  // Undoes that.
+  virtual void Release() = 0;
 };
 
 }  // namespace terrane::storage

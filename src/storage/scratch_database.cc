@@ -2,7 +2,9 @@
 
 #include <rocksdb/compaction_filter.h>
 #include <rocksdb/db.h>
+#include <rocksdb/env.h>
 #include <rocksdb/table.h>
+#include <rocksdb/threadpool.h>
 
 #include <array>
 #include <atomic>
@@ -11,6 +13,7 @@
 
 #include "common/base/status.h"
 #include "storage/database.h"
+#include "storage/disk_env.h"
 
 namespace terrane::storage {
 namespace {
@@ -19,6 +22,7 @@ namespace {
 constexpr size_t kStampBytes = sizeof(uint64_t);
 constexpr size_t kScratchBufferBytes = size_t{16} << 20;
 constexpr size_t kLeastBytesKeptApart = 1024;
+constexpr uint64_t kSecondsBetweenCleanings = 900;
 
 class OldStamps final : public rocksdb::CompactionFilter {
  public:
@@ -31,6 +35,23 @@ class OldStamps final : public rocksdb::CompactionFilter {
   const char* Name() const override { return "terrane.OldStamps"; }
 
   std::atomic<uint64_t> first_kept{0};
+};
+
+// A flush of the store may wait for one of a scratch table (Store::BeforeDurable). So they must not share their threads.
+class OwnFlushThread final : public rocksdb::EnvWrapper {
+ public:
+  OwnFlushThread() : EnvWrapper(rocksdb::Env::Default()) {}
+  OwnFlushThread(const OwnFlushThread&) = delete;
+  ~OwnFlushThread() override { thread_->WaitForJobsAndJoinAllThreads(); }
+
+  void Schedule(void (*run)(void*), void* work, Priority priority, void* tag, void (*cancel)(void*)) override {
+    if (priority != Priority::HIGH) return EnvWrapper::Schedule(run, work, priority, tag, cancel);
+    thread_->SubmitJob([run, work] { run(work); });
+  }
+  const char* Name() const override { return "terrane.OwnFlushThread"; }
+
+ private:
+  const std::unique_ptr<rocksdb::ThreadPool> thread_{rocksdb::NewThreadPool(1)};
 };
 
 class ScratchIterator final : public ScratchCursor {
@@ -63,7 +84,7 @@ class ScratchDatabase final : public Scratch {
   ~ScratchDatabase() override {
     database_.reset();
     std::error_code ignored;
-    std::filesystem::remove_all(directory_, ignored);
+    if (!is_kept_) std::filesystem::remove_all(directory_, ignored);
   }
 
   absl::Status Open(const std::shared_ptr<rocksdb::Cache>& cache) {
@@ -71,8 +92,11 @@ class ScratchDatabase final : public Scratch {
     tables.block_cache = cache;
     tables.cache_index_and_filter_blocks = true;
     rocksdb::Options options;
-    options.create_if_missing = true;
-    options.error_if_exists = true;
+    std::error_code ignored;
+    const bool was_kept = std::filesystem::exists(mark_, ignored);
+    options.env = &environment_;
+    options.create_if_missing = options.error_if_exists = !was_kept;
+    options.keep_log_file_num = 1;
     options.avoid_flush_during_shutdown = true;
     options.info_log_level = rocksdb::InfoLogLevel::HEADER_LEVEL;
     options.stats_dump_period_sec = options.stats_persist_period_sec = 0;
@@ -82,6 +106,7 @@ class ScratchDatabase final : public Scratch {
     // Records live for minutes, so it matters most that they are seldom rewritten.
     options.compaction_style = rocksdb::kCompactionStyleUniversal;
     options.level0_file_num_compaction_trigger = 8;
+    options.periodic_compaction_seconds = kSecondsBetweenCleanings;
     // A seek reads a block of each file. With large values apart from their keys, it reads only the value that it finds.
     options.enable_blob_files = true;
     options.min_blob_size = kLeastBytesKeptApart;
@@ -91,6 +116,7 @@ class ScratchDatabase final : public Scratch {
     rocksdb::DB* opened = nullptr;
     const rocksdb::Status status = rocksdb::DB::Open(options, directory_.string(), &opened);
     database_.reset(opened);
+    is_kept_ = was_kept && status.ok();
     return FromRocks(status, directory_.string());
   }
 
@@ -113,8 +139,30 @@ class ScratchDatabase final : public Scratch {
 
   void ForgetBefore(uint64_t stamp) override { old_stamps_.first_kept = stamp; }
 
+  absl::Status Keep() override {
+    rocksdb::FlushOptions options;
+    options.allow_write_stall = true;  // otherwise it can wait for compactions
+    TERRANE_RETURN_IF_ERROR(FromRocks(database_->Flush(options), directory_.string()));
+    if (is_kept_) return absl::OkStatus();
+    TERRANE_RETURN_IF_ERROR(FromRocks(
+        rocksdb::WriteStringToFile(&environment_, "", mark_.string(), /*should_sync=*/true), directory_.string()));
+    is_kept_ = true;
+    TERRANE_RETURN_IF_ERROR(SyncDirectory(nullptr, directory_));
+    return SyncDirectory(nullptr, directory_.parent_path());
+  }
+
+  void Release() override {
+    if (!is_kept_.exchange(false)) return;
+    std::error_code ignored;
+    std::filesystem::remove(mark_, ignored);
+    SyncDirectory(nullptr, directory_).IgnoreError();
+  }
+
  private:
   const std::filesystem::path directory_;
+  const std::filesystem::path mark_ = directory_ / kMarkOfKeptScratch;
+  std::atomic<bool> is_kept_{false};
+  OwnFlushThread environment_;
   OldStamps old_stamps_;
   std::unique_ptr<rocksdb::DB> database_;
 };

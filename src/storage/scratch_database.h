@@ -11,7 +11,10 @@
 
 namespace terrane::storage {
 
-// Creates `directory`, which must not exist.
+// The name of an empty file in the directory of a kept table.
+inline constexpr const char* kMarkOfKeptScratch = "KEPT";
+
+// Opens the kept table in `directory`, or creates both. After an error, the directory is gone.
 absl::StatusOr<std::unique_ptr<Scratch>> OpenScratch(std::filesystem::path directory,
                                                      const std::shared_ptr<rocksdb::Cache>& cache);
 

@@ -23,6 +23,7 @@
 #include "storage/disk_env.h"
 #include "storage/disk_watch.h"
 #include "storage/file_room.h"
+#include "storage/flush_hook.h"
 #include "storage/inspect.h"
 #include "storage/janitor.h"
 #include "storage/layout.h"
@@ -112,6 +113,14 @@ class StoreImpl : public Store {
 
   absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() override { return OpenScratch(layout_->NextScratch(), cache_); }
 
+  absl::StatusOr<std::unique_ptr<Scratch>> OpenKeptScratch() override {
+    const std::optional<std::filesystem::path> kept = layout_->KeptScratch();
+    if (!kept) return nullptr;
+    return OpenScratch(*kept, cache_);
+  }
+
+  void BeforeDurable(const std::function<void()>& prepare) override { options_.flush_hook->Set(prepare); }
+
   Executor* ApplyHelpers() override { return Present()->apply_helpers(); }
 
   bool IsDiskSlow() const override { return options_.watch->ReadsAreSlow(); }
@@ -190,10 +199,11 @@ class StoreImpl : public Store {
     const auto fatal = std::make_shared<FatalHandler>(options_.on_fatal, options_.on_damage);
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<Database> database, Database::Open(next, options_, cache_, fatal, create));
     TERRANE_RETURN_IF_ERROR(layout_->SetCurrent(next.filename().string()));
-    {
+    // Otherwise the hook could hold the last reference to the database whose flush waits for it.
+    options_.flush_hook->Between([&] {
       std::lock_guard lock(mutex_);
       database_.Set(std::exchange(database, Present()));
-    }
+    });
     database->fatal().Retire();
     database->RemoveWhenClosed();
     database.reset();
@@ -448,6 +458,7 @@ absl::StatusOr<std::shared_ptr<const ReadView>> Store::View(CopyId copy, Reach r
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(StoreOptions options) {
   auto fatal = std::make_shared<FatalHandler>(options.on_fatal, options.on_damage);
   if (options.watch == nullptr) options.watch = std::make_shared<DiskWatch>();
+  options.flush_hook = std::make_shared<FlushHook>();
   // The filter of one file may have a MiB or two, and must fit into a part of the cache many times.
   constexpr uint64_t kLeastPartBytes = 16 << 20;
   const auto parts = std::clamp<uint64_t>(options.block_cache_bytes / kLeastPartBytes, 1, 256);

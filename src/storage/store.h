@@ -8,7 +8,7 @@
 //   current        name of the database in use; replaced by renaming
 //   db-<n>/        the database; an installed checkpoint becomes db-<n+1>
 //   segments/      segment files that are being built, or are kept in case an entry must be applied again
-//   scratch-<n>/   a table that does not outlive its process (scratch.h)
+//   scratch-<n>/   a table that belongs to no replica's state (scratch.h). A start removes it, unless it is kept
 //
 // The first error in the background ends the process (StoreOptions::on_fatal). After a full disk, RocksDB would
 // continue by itself, and version 7.8 has bugs there. So its files never take the last room (file_room.h). If damage
@@ -42,6 +42,7 @@
 namespace terrane::storage {
 
 class DiskWatch;
+class FlushHook;
 class StoreDisk;
 
 // The newest format that this program knows (docs/internals/data-layout.md). It refuses directories with a newer one.
@@ -89,6 +90,8 @@ struct StoreOptions {
   std::shared_ptr<StoreDisk> faults;
   // Measures how long the store waits for its disk. May be null.
   std::shared_ptr<DiskWatch> watch;
+  // Set by Store::Open.
+  std::shared_ptr<FlushHook> flush_hook;
 };
 
 struct StoreStatistics {
@@ -228,6 +231,11 @@ class Store {
 
   // An empty table on the same disk. Thread-safe.
   virtual absl::StatusOr<std::unique_ptr<Scratch>> NewScratch() = 0;
+  // The table that an earlier process has kept (Scratch::Keep). Null: there is none. Call it once.
+  virtual absl::StatusOr<std::unique_ptr<Scratch>> OpenKeptScratch() { return nullptr; }
+  // From now on, committed batches become durable only after a later call of `prepare`, except when the store is closed. It
+  // runs on any thread, and may block, but not for the store. Null ends the calls, and waits for a running one.
+  virtual void BeforeDurable(const std::function<void()>& /*prepare*/) {}
 
   // ---- removal ----
   // Removes a whole copy, or the part of it in `range`. Commit the entry that made it unreadable before. The janitor

@@ -1,15 +1,25 @@
 """A snapshot stays exact, whatever others write, and wherever its chunk moves."""
 import random
+import shutil
 import sys
 from operator import itemgetter
 from typing import Any
 
+from pymongo.errors import OperationFailure, PyMongoError
 from site_of_test import SOURCE, Cluster, Site, wait_until
 
 sys.path.append(str(SOURCE / "tests/support"))
 from snapshot_reads import Snapshot  # noqa: E402
 
 ITEMS = 3000
+SNAPSHOT_TOO_OLD = 239
+
+
+def _answers(database: Any) -> bool:
+    try:
+        return database.items.find_one() is not None
+    except PyMongoError:
+        return False
 
 
 def _expect_same(snapshot: Snapshot, first: list[Any], dice: random.Random) -> None:
@@ -61,10 +71,73 @@ def outlast_writes_moves_and_failovers(site: Site) -> None:
         elif step == "step-down":
             cluster.run("shard", "step-down", cluster.ask("chunk", "list", "shop.items")["chunks"][0]["chunk"]["shard"])
         _expect_same(snapshot, first, dice)
-    assert list(cluster.directory.glob("s1-a/**/scratch-*")), "the old versions are on disk"
-    cluster.run("cluster", "kill", "s1-a")
+
+
+def outlast_restarts(site: Site) -> None:
+    """Of all processes, in a clean way and with kill -9. A new proxy still knows which names have changed."""
+    cluster = Cluster(site, "--shards", "1", "--replicas", "1", secured=False)
+    shop = cluster.mongo().shop
+    shop.items.insert_many({"_id": number, "n": 0} for number in range(100))
+    shop.replaced.insert_one({})
     cluster.run("cluster", "restart", "s1-a")
-    assert not list(cluster.directory.glob("s1-a/**/scratch-*"))
+    assert not list(cluster.directory.glob("**/scratch-*")), "without snapshots, no old version is on disk"
+    snapshot, of_replaced = Snapshot(shop.items), Snapshot(shop.replaced)
+    first = snapshot.find()
+    of_replaced.find()
+    shop.replaced.drop()
+    shop.replaced.insert_one({})
+    for is_killed in False, True:
+        shop.items.update_many({}, {"$inc": {"n": 1}})
+        for name in cluster.processes:
+            if is_killed:
+                cluster.run("cluster", "kill", name)
+            cluster.run("cluster", "restart", name)
+        wait_until(lambda: _answers(shop), "the cluster answers")
+        assert snapshot.find() == first
+    try:
+        raise AssertionError(f"a dropped collection has {of_replaced.find()}")
+    except OperationFailure as error:
+        assert error.code == SNAPSHOT_TOO_OLD
+
+
+def outlast_a_former_owner(site: Site) -> None:
+    """Each replica of the new owner has the old versions, also after a restart."""
+    cluster = two_replicated_shards(site)
+    cluster.run("balancer", "off")
+    items = cluster.mongo().shop.items
+    items.create_index("n")
+    items.insert_many({"_id": number, "n": 0, "text": "x" * 1000} for number in range(ITEMS))
+    snapshot = Snapshot(items)
+    first = snapshot.find()
+    for _ in range(5):
+        items.update_many({}, {"$inc": {"n": 1}})
+    former = cluster.ask("chunk", "list", "shop.items")["chunks"][0]["chunk"]["shard"]
+    owner = "s2" if former == "s1" else "s1"
+    cluster.move("shop.items")
+    for replica in "abc":
+        cluster.run("cluster", "kill", f"{former}-{replica}")
+    for replica in "abc":
+        assert sorted(snapshot.find({"n": 0}), key=itemgetter("_id")) == first
+        cluster.run("cluster", "restart", f"{owner}-{replica}")
+        cluster.run("shard", "step-down", owner)
+
+
+def outlast_the_loss_of_all_tables(site: Site) -> None:
+    """One replica after the other gets the old versions from its peers."""
+    cluster = Cluster(site, "--shards", "1", "--replicas", "3", secured=False)
+    items = cluster.mongo().shop.items
+    items.insert_many({"_id": number, "n": 0} for number in range(100))
+    snapshot = Snapshot(items)
+    first = snapshot.find()
+    items.update_many({}, {"$inc": {"n": 1}})
+    for replica in "s1-a", "s1-b", "s1-c":
+        cluster.run("cluster", "restart", replica)  # so the log does not bring the changes again
+        cluster.run("cluster", "kill", replica)
+        for table in cluster.directory.glob(f"{replica}/**/scratch-*"):
+            shutil.rmtree(table)
+        cluster.run("cluster", "restart", replica)
+        wait_until(lambda: "has fetched old versions" in cluster.log(replica), "the replica has asked its peers")  # noqa: B023
+    assert snapshot.find() == first
 
 
 def outlast_moves_there_and_back(site: Site) -> None:

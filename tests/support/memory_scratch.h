@@ -20,6 +20,9 @@ class MemoryScratch final : public Scratch {
   void ForgetBefore(uint64_t stamp) override {
     std::erase_if(records_, [stamp](const auto& one) { return one.second.stamp < stamp; });
   }
+  // A MemoryStore loses its tables.
+  absl::Status Keep() override { return absl::OkStatus(); }
+  void Release() override {}
 
  private:
   using Records = std::map<std::string, ScratchRecord, std::less<>>;

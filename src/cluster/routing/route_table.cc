@@ -5,6 +5,8 @@ namespace terrane::routing {
 bool RouteTable::Apply(const v1::WatchEvent& event) {
   std::lock_guard lock(writing_);
   former_names_.Add(event);
+  if (Get()->revision().value() == 0 && event.has_name_changes())
+    first_name_changes_ = std::make_unique<const v1::RecentNameChanges>(event.name_changes());
   return Publish(Get()->With(event));
 }
 

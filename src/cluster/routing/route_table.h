@@ -24,6 +24,9 @@ class RouteTable {
   // At least as new as the map.
   FormerNames& former_names() const { return former_names_; }
 
+  // For listeners: what the event of the first map has said. Null: it came from an older service.
+  const v1::RecentNameChanges* first_name_changes() const { return first_name_changes_.get(); }
+
   // Both return whether something has changed. By then the new map is published and the listeners have been called.
   bool Apply(const v1::WatchEvent& event);
   bool Learn(const v1::Route& route);
@@ -37,6 +40,7 @@ class RouteTable {
 
   mutable FormerNames former_names_;
   std::mutex writing_;
+  std::unique_ptr<const v1::RecentNameChanges> first_name_changes_;
   std::vector<std::function<void(const std::shared_ptr<const ChunkMap>&)>> listeners_;
   std::atomic<std::shared_ptr<const ChunkMap>> map_;
 };

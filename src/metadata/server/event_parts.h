@@ -37,6 +37,7 @@ class EventParts {
     *part->mutable_shards() = event_->shards();
     *part->mutable_removed_shards() = event_->removed_shards();
     *part->mutable_metadata() = event_->metadata();
+    if (event_->has_name_changes()) *part->mutable_name_changes() = event_->name_changes();
     if (event_->has_users()) *part->mutable_users() = event_->users();
     if (event_->has_query_blocks()) *part->mutable_query_blocks() = event_->query_blocks();
     if (event_->has_request_settings()) *part->mutable_request_settings() = event_->request_settings();

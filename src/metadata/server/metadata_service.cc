@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_split.h"
 #include "common/base/endpoint.h"
+#include "common/base/hybrid_clock.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "common/limits/certificate_setting.h"
@@ -34,6 +35,14 @@ constexpr size_t kProxyQuestionsAtOnce = 32;
 constexpr std::chrono::seconds kTimeForAnswers(2);
 
 using EventStream = rpc::ServerStream<v1::WatchEvent>;
+
+v1::TimeLane LaneOfShard(const State& state, std::string_view shard) {
+  const auto& shards = state.shards();
+  v1::TimeLane lane;
+  lane.set_step(TimeLane::StepFor(shards.size()));
+  lane.set_number(static_cast<uint32_t>(std::distance(shards.begin(), shards.find(shard))) % lane.step());
+  return lane;
+}
 
 // Sends the events of one subscription to its client, as fast as the client reads them.
 class Watcher : public std::enable_shared_from_this<Watcher> {
@@ -360,6 +369,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       TERRANE_RETURN_IF_ERROR(node_.Commit(std::move(command), deadline).status());
       TERRANE_RETURN_IF_ERROR(NoteFailureDomain(*request, deadline));
       node_.registry().Registered(request->shard());
+      node_.Read([&](const State& state) { *response->mutable_time_lane() = LaneOfShard(state, request->shard()); });
       response->set_cluster(cluster);
       return absl::OkStatus();
     });
@@ -408,6 +418,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       node_.Read([&](const State& state) {
         response->set_dead_below(state.dead_below());
         response->set_feature_level(state.feature_level());
+        *response->mutable_time_lane() = LaneOfShard(state, request->shard());
         response->set_writes_are_locked(!state.Setting(kWriteLocksSetting).empty());
         if (state.feature_level() >= kVersion03Level) *response->mutable_fsync_locks() = LocksForShards(state);
       });

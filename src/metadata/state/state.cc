@@ -9,6 +9,7 @@
 #include "common/limits/certificate_setting.h"
 #include "common/limits/compatibility.h"
 #include "common/limits/request_settings.h"
+#include "common/limits/transaction_limits.h"
 #include "document/builder.h"
 #include "metadata/state/invariants.h"
 #include "metadata/state/transition.h"
@@ -336,6 +337,25 @@ v1::RequestSettings State::SettingsForRequests() const {
   return settings;
 }
 
+namespace {
+
+// As far back as a snapshot can reach from the last change.
+v1::RecentNameChanges RecentOf(const std::deque<v1::NameChange>& changes, uint64_t known_after) {
+  v1::RecentNameChanges recent;
+  recent.set_known_after(known_after);
+  for (const v1::NameChange& change : changes) {
+    if (change.hybrid_time() + HybridSpan(kLongestSnapshotLifetime) < changes.back().hybrid_time()) {
+      recent.set_known_after(change.hybrid_time());
+      continue;
+    }
+    (*recent.mutable_last_change())[change.name()] = change.hybrid_time();
+    if (!change.renamed_to().empty()) (*recent.mutable_last_change())[change.renamed_to()] = change.hybrid_time();
+  }
+  return recent;
+}
+
+}  // namespace
+
 v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;
   event.set_revision(revision_);
@@ -359,6 +379,8 @@ v1::WatchEvent State::Routes() const {
   if (!users_.empty() || !roles_.empty() || settings_.contains(access::kSha1Setting)) WriteUsers(event.mutable_users());
   if (!query_blocks_.empty()) WriteQueryBlocks(event.mutable_query_blocks());
   former_collections_.Save(&event);
+  if (feature_level_ >= kChangeStreamsLevel)
+    *event.mutable_name_changes() = RecentOf(name_changes_, names_known_after_);
   return event;
 }
 

@@ -2,6 +2,7 @@
 // name's present meaning for that of its snapshot.
 #pragma once
 
+#include <algorithm>
 #include <map>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 
 #include "cluster/routing/chunk_map.h"
 #include "common/base/clock.h"
+#include "common/base/hybrid_clock.h"
 #include "common/base/mutex.h"
 #include "common/limits/transaction_limits.h"
 
@@ -17,10 +19,12 @@ namespace terrane::proxy {
 // Thread-safe.
 class NameChanges {
  public:
-  void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now) {
+  // `earlier`: the changes before the first map. It may be null.
+  void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now,
+                const v1::RecentNameChanges* earlier) {
     MutexLock lock(mutex_);
     const auto before = std::exchange(last_, map);
-    if (before == nullptr) known_since_ = now;
+    if (before == nullptr) Begin(now, earlier);
     if (before == nullptr || before->revision() == map->revision()) return;
     known_since_ = std::max<WallTime>(known_since_, now - 2 * kLongestSnapshotLifetime);
     if (changed_.size() > 2 * kept_) {
@@ -44,6 +48,17 @@ class NameChanges {
   }
 
  private:
+  void Begin(WallTime now, const v1::RecentNameChanges* earlier) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    known_since_ = now;
+    if (earlier == nullptr) return;
+    // The clock of the metadata service may be behind those of the shards.
+    const auto at_latest = [now](uint64_t time) {
+      return std::min<WallTime>(now, WallOfHybrid(time) + HybridClock::kMaxAhead);
+    };
+    known_since_ = std::max<WallTime>(at_latest(earlier->known_after()), now - 2 * kLongestSnapshotLifetime);
+    for (const auto& [name, time] : earlier->last_change()) changed_[name] = at_latest(time);
+  }
+
   mutable Mutex mutex_;
   std::shared_ptr<const routing::ChunkMap> last_ ABSL_GUARDED_BY(mutex_);
   WallTime known_since_ ABSL_GUARDED_BY(mutex_){};

@@ -22,6 +22,7 @@ constexpr size_t kVersionHeadBytes = 1 + sizeof(uint32_t);
 constexpr size_t kWorkOfARecord = 256;
 constexpr size_t kWorkOfAListingStep = size_t{1} << 20;
 constexpr int kListingStepsOfARequest = 64;
+constexpr std::string_view kKeyOfDescription = "s";
 
 std::string VersionsOf(CollectionId collection) {
   std::string key = "v";
@@ -128,6 +129,23 @@ class DiskHistory::Past final : public Overlay {
   const std::unique_ptr<storage::ScratchCursor> versions_ = disk_->scratch_->NewCursor();
 };
 
+absl::Status DiskHistory::Keep(const v1::SavedHistory& saved) {
+  const storage::ScratchRecord record{std::string(kKeyOfDescription), UINT64_MAX, saved.SerializeAsString()};
+  TERRANE_RETURN_IF_ERROR(scratch_->Put({&record, 1}));
+  return scratch_->Keep();
+}
+
+absl::StatusOr<v1::SavedHistory> DiskHistory::Resume() {
+  const std::unique_ptr<storage::ScratchCursor> cursor = scratch_->NewCursor();
+  cursor->Seek(kKeyOfDescription);
+  TERRANE_RETURN_IF_ERROR(cursor->status());
+  v1::SavedHistory saved;
+  if (!cursor->Valid() || cursor->key() != kKeyOfDescription || !saved.ParseFromString(std::string(cursor->value())))
+    return Internal("the table of old versions lacks its description");
+  latest_ = saved.latest();
+  return saved;
+}
+
 absl::Status DiskHistory::Add(std::span<const SharedVersion> versions) {
   const MutexLock lock(mutex_);
   std::erase_if(indexes_, [this](const auto& index) { return index.second.used < first_kept_; });
@@ -182,9 +200,7 @@ absl::StatusOr<Overlay::ArrayFields> DiskHistory::Index(CollectionId collection,
     Overlay::ArrayFields arrays;
     for (const CopyIndex& index : indexes.indexes) {
       if (!index.HasAll()) continue;
-      Listed& listed =
-          indexes_.try_emplace({collection, index.id()}, Listed{index.key, VersionsOf(collection)}).first->second;
-      listed.used = latest_;
+      const Listed& listed = Use(collection, index);
       if (time < listed.unfit_until) return IndexIsTooNew(index);
       arrays[index.id()] = listed.array_fields;
     }
@@ -192,6 +208,29 @@ absl::StatusOr<Overlay::ArrayFields> DiskHistory::Index(CollectionId collection,
     if (!was_behind) return arrays;
   }
   return NotYetAtHand("the shard still indexes the old versions that the snapshot needs");
+}
+
+absl::StatusOr<bool> DiskHistory::ListAhead(const IndexesOfCopy& indexes) {
+  const MutexLock lock(mutex_);
+  for (const CopyIndex& index : indexes.indexes) Use(indexes.collection, index);
+  TERRANE_ASSIGN_OR_RETURN(const bool was_behind, ListSome(indexes.collection));
+  return !was_behind;
+}
+
+bool DiskHistory::HasListed(const IndexesOfCopy& indexes) {
+  const MutexLock lock(mutex_);
+  const auto is_listed = [&](const CopyIndex& index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const auto listed = indexes_.find({indexes.collection, index.id()});
+    return listed != indexes_.end() && !listed->second.missing_from;
+  };
+  return std::ranges::all_of(indexes.indexes, is_listed);
+}
+
+DiskHistory::Listed& DiskHistory::Use(CollectionId collection, const CopyIndex& index) {
+  Listed& listed =
+      indexes_.try_emplace({collection, index.id()}, Listed{index.key, VersionsOf(collection)}).first->second;
+  listed.used = latest_;
+  return listed;
 }
 
 absl::StatusOr<bool> DiskHistory::ListSome(CollectionId collection) {
@@ -245,15 +284,37 @@ absl::Status DiskHistory::Export(const v1::ReadHistoryRequest& request, v1::Chun
       cursor->Seek(VersionKey(collection, place, request.time() + 1));
       continue;
     }
-    v1::ChunkHistory::OldVersion& old = *page->add_changes();
-    old.mutable_place()->set_shard_key(std::string(place.first));
-    old.mutable_place()->set_id(std::string(place.second));
-    if (cursor->value().size() > kLengthBytes) old.set_document(std::string(cursor->value().substr(kLengthBytes)));
-    old.set_time(time);
-    work += cursor->key().size() + cursor->value().size();
+    work += AddToPage(VersionAt(collection, *cursor), page);
     time < request.all_after() ? cursor->Seek(VersionKey(collection, place, request.all_after() + 1)) : cursor->Next();
   }
   return cursor->status();
+}
+
+absl::Status DiskHistory::ExportToPeer(const v1::ReadHistoryRequest& request, v1::ChunkHistory* page) const {
+  const std::unique_ptr<storage::ScratchCursor> cursor = scratch_->NewCursor();
+  cursor->Seek(std::max<std::string_view>("v", request.resume()));
+  for (size_t work = 0; cursor->Valid() && cursor->key().starts_with('v'); cursor->Next()) {
+    if (work >= request.most_bytes()) {
+      page->set_resume(std::string(cursor->key()));
+      break;
+    }
+    work += kWorkOfARecord;
+    if (TimeAt(*cursor) < first_kept_ || TimeAt(*cursor) > request.arrival()) continue;
+    const CollectionId collection(LoadBig<uint32_t>(cursor->key().substr(1)));
+    work += AddToPage(VersionAt(collection, *cursor), page);
+    page->mutable_changes()->rbegin()->set_collection_id(collection.value());
+  }
+  return cursor->status();
+}
+
+size_t AddToPage(OldVersion version, v1::ChunkHistory* page) {
+  const size_t bytes = version.bytes();
+  v1::ChunkHistory::OldVersion& old = *page->add_changes();
+  old.mutable_place()->set_shard_key(std::move(version.shard_key));
+  old.mutable_place()->set_id(std::move(version.id));
+  if (!version.document.empty()) old.set_document(std::move(version.document));
+  old.set_time(version.time);
+  return bytes;
 }
 
 }  // namespace terrane::shard

@@ -2,6 +2,7 @@
 //
 //   'v' . collection (4) . shard key . id . time (8)              length of the shard key (4) . document
 //   'c' . collection (4) . index (4) . values . shard key . id    lengths of the values (4) and the shard key (4)
+//   's'                                                           v1::SavedHistory, if the table is kept
 //
 // The second kind are candidates: entries that some old version has. Index 0 has each document, without values. The other
 // indexes get their candidates only when a search needs them, because most old versions are never read.
@@ -31,6 +32,12 @@ class DiskHistory : public std::enable_shared_from_this<DiskHistory> {
  public:
   explicit DiskHistory(std::unique_ptr<storage::Scratch> scratch) : scratch_(std::move(scratch)) {}
 
+  // Makes the table outlast the process, with this description.
+  absl::Status Keep(const terrane::v1::SavedHistory& saved);
+  void Release() { scratch_->Release(); }
+  // Call it first for a table that an earlier process has kept.
+  absl::StatusOr<terrane::v1::SavedHistory> Resume();
+
   absl::Status Add(std::span<const SharedVersion> versions);
   // No version has a later time. Does not block, like the next one.
   uint64_t latest() const { return latest_.load(); }
@@ -41,8 +48,12 @@ class DiskHistory : public std::enable_shared_from_this<DiskHistory> {
   // Shows the documents of the collection at `time`, as far as they have been added by now. Its Index fails with
   // CHUNK_MOVING after a part of a long pass; the next call continues that.
   std::shared_ptr<Overlay> OverlayAt(CollectionId collection, uint64_t time);
-  // Sets the changes and `resume`.
+  // Makes candidates before a search needs them, also for indexes that are still being built. False: call it again.
+  absl::StatusOr<bool> ListAhead(const IndexesOfCopy& indexes);
+  bool HasListed(const IndexesOfCopy& indexes);
+  // Both set the changes and `resume`.
   absl::Status Export(const terrane::v1::ReadHistoryRequest& request, terrane::v1::ChunkHistory* page) const;
+  absl::Status ExportToPeer(const terrane::v1::ReadHistoryRequest& request, terrane::v1::ChunkHistory* page) const;
 
  private:
   class Past;
@@ -57,6 +68,7 @@ class DiskHistory : public std::enable_shared_from_this<DiskHistory> {
   using Records = std::vector<storage::ScratchRecord>;
 
   absl::StatusOr<Overlay::ArrayFields> Index(CollectionId collection, const IndexesOfCopy& indexes, uint64_t time);
+  Listed& Use(CollectionId collection, const CopyIndex& index) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   // Takes one step for the indexes that are furthest behind. False: none was.
   absl::StatusOr<bool> ListSome(CollectionId collection) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void AddCandidates(const IndexName& name, const OldVersion& version, Listed* index, Records* records) const
@@ -68,5 +80,8 @@ class DiskHistory : public std::enable_shared_from_this<DiskHistory> {
   Mutex mutex_;  // held while records are put
   std::map<IndexName, Listed> indexes_ ABSL_GUARDED_BY(mutex_);
 };
+
+// Returns the bytes that it has added.
+size_t AddToPage(OldVersion version, terrane::v1::ChunkHistory* page);
 
 }  // namespace terrane::shard

@@ -19,6 +19,8 @@ namespace {
 constexpr std::chrono::seconds kTurnedOnAhead{30};
 // Snapshots come in series, and a shard may miss the beginning of one.
 constexpr std::chrono::minutes kOnAfterASnapshot{10};
+// The next one may name a past time, such as in a nightly report.
+constexpr std::chrono::hours kInUseAfterASnapshot{25};
 constexpr size_t kBytesOfAChange = 224;  // beside its texts
 constexpr size_t kSpilledAtOnce = size_t{1} << 20;
 // A search sorts the changes that it takes from memory. If there are more, it reads them from the disk.
@@ -45,6 +47,14 @@ absl::Status DoesNotReachBack() {
 
 }  // namespace
 
+History::History(storage::Store* store, Options options) : store_(*store), options_(std::move(options)) {}
+
+History::~History() {
+  if (!has_begun_) return;
+  store_.BeforeDurable(nullptr);
+  SaveIfInUse();
+}
+
 void History::TurnOn(uint64_t time, std::chrono::milliseconds length) {
   const MutexLock lock(mutex_);
   const uint64_t until = time + HybridSpan(length + kTurnedOnAhead);
@@ -53,6 +63,8 @@ void History::TurnOn(uint64_t time, std::chrono::milliseconds length) {
   if (length <= kTransactionLifetime) return;
   long_until_ = std::max(long_until_, until);
   long_length_ = length;
+  is_unsaved_ = is_unsaved_ || !IsInUse();
+  used_until_ = std::max(used_until_, time + HybridSpan(kInUseAfterASnapshot));
 }
 
 std::chrono::milliseconds History::LengthAt(uint64_t time) const {
@@ -83,7 +95,11 @@ size_t History::BytesFrom(Number number) const {
 
 void History::Miss(uint64_t time) {
   const MutexLock lock(mutex_);
-  horizon_ = std::max(horizon_, time);
+  missed_until_ = std::max(missed_until_, time);
+  newest_time_ = std::max(newest_time_.load(), time);
+  if (time == 0 || !options_.asks_peers) return;
+  is_gap_new_ = true;
+  options_.on_wanted();
 }
 
 void History::Record(OldVersion version, uint64_t entry_time) {
@@ -98,19 +114,21 @@ void History::Record(OldVersion version, uint64_t entry_time) {
     unhashed_until_ = std::max(unhashed_until_, shared->time);
     unhashed_end_ = End() + 1;
   }
+  if (shared->time > newest_time_.load(std::memory_order_relaxed)) newest_time_ = shared->time;
   changes_.push_back({std::move(shared), entry_time, previous, recorded_bytes_, is_hashed});
   recorded_bytes_ += bytes;
   const size_t most = options_.most_bytes;
-  if (entry_time <= needed_until_ && BytesFrom(spilled_) > most) {
+  bool is_needed = entry_time <= needed_until_ || KeepsLong(entry_time);
+  if (is_needed && BytesFrom(spilled_) > most) {
     lock.unlock();
-    const absl::Status spilled = Spill(most - std::min(most / 2, kSpilledAtOnce));
+    is_needed = Spill(most - std::min(most / 2, kSpilledAtOnce)).ok();
     lock.lock();
-    if (!spilled.ok()) needed_until_ = long_until_ = 0;  // the next snapshot tries the disk again
+    // The next snapshot tries the disk again.
+    if (!is_needed) needed_until_ = long_until_ = used_until_ = asked_until_ = 0;
   }
   // The first snapshot finds room, so that the applier need not wait for the disk.
-  while (BytesFrom(first_) > (entry_time <= needed_until_ ? most : most / 2)) ForgetOldest();
-  if (entry_time <= needed_until_ && BytesFrom(spilled_) > most - most / 4 && options_.on_crowded &&
-      !std::exchange(is_crowded_, true))
+  while (BytesFrom(first_) > (is_needed ? most : most - most / 8)) ForgetOldest();
+  if (is_needed && BytesFrom(spilled_) > most - most / 4 && options_.on_crowded && !std::exchange(is_crowded_, true))
     options_.on_crowded();
 }
 
@@ -121,48 +139,101 @@ void History::ForgetOldest() {
     if (newest->second == first_) newest_.erase(newest);
     if (newest_.empty()) newest_.rehash(0);
   }
-  uint64_t& missing_until = first_ < spilled_ ? only_disk_until_ : horizon_;
+  Forgotten& forgotten = forgotten_[oldest.collection.value()];
+  uint64_t& missing_until = first_ < spilled_ ? forgotten.on_disk_until : forgotten.lost_until;
   missing_until = std::max(missing_until, oldest.time);
   changes_.pop_front();
   spilled_ = std::max(spilled_, ++first_);
 }
 
+History::Forgotten History::ForgottenOf(CollectionId collection) const {
+  const auto own = forgotten_.find(collection.value());
+  if (own == forgotten_.end()) return of_all_;
+  return {std::max(of_all_.lost_until, own->second.lost_until),
+          std::max(of_all_.on_disk_until, own->second.on_disk_until)};
+}
+
+uint64_t History::OwnHorizon(CollectionId collection) const {
+  return std::max(missed_until_, ForgottenOf(collection).lost_until);
+}
+
+bool History::NeedsDisk(CollectionId collection, uint64_t time) const {
+  return time < ForgottenOf(collection).on_disk_until ||
+         (time < inherited_until_ && arrivals_.AnyAfter(collection, time));
+}
+
 uint64_t History::FirstNeeded() const {
-  return now_ <= long_until_ ? Before(now_, long_length_)
-                             : std::max(Before(now_, kTransactionLifetime), unhashed_until_);
+  return KeepsLong(now_) ? Before(now_, long_length_) : std::max(Before(now_, kTransactionLifetime), unhashed_until_);
+}
+
+void History::SetImports(std::vector<Arrivals::Import> imports) {
+  if (!options_.on_wanted) return;
+  const bool has_any = !imports.empty();
+  const MutexLock lock(mutex_);
+  arrivals_.SetImports(std::move(imports));
+  if (has_any) options_.on_wanted();
 }
 
 void History::NoteArrival(CollectionId collection, const KeyRange& range, uint64_t time,
                           std::optional<Arrivals::Source> source) {
+  if (!options_.on_wanted) source.reset();
+  const bool is_wanted = source && source->answers_ahead;
   const MutexLock lock(mutex_);
-  arrivals_.Add(collection, range, time, options_.on_wanted ? std::move(source) : std::nullopt);
+  newest_time_ = std::max(newest_time_.load(), time);
+  arrivals_.Add(collection, range, time, std::move(source));
+  if (is_wanted) options_.on_wanted();
 }
 
 void History::Expire(uint64_t time) {
   const MutexLock lock(mutex_);
   now_ = std::max(now_, time);
-  const uint64_t first_kept = Before(time, time <= long_until_ ? long_length_ : kTransactionLifetime);
+  const uint64_t first_kept = Before(time, KeepsLong(time) ? long_length_ : kTransactionLifetime);
   const uint64_t first_in_memory = std::min(first_kept, Before(time, kUsualSnapshotLifetime));
   while (!changes_.empty() && changes_.front().version->time < first_in_memory) ForgetOldest();
   // A shard may hear of a long snapshot only after the arrival. Its former owner then still has what that needs.
-  horizon_ = std::max(horizon_, arrivals_.ForgetBefore(Before(time, kLongestSnapshotLifetime)));
+  of_all_.lost_until = std::max(of_all_.lost_until, arrivals_.ForgetBefore(Before(time, kLongestSnapshotLifetime)));
   if (disk_ == nullptr) return;
   dropped_until_ = std::max(dropped_until_, std::min(first_kept, disk_->latest()));
-  disk_->ForgetBefore(dropped_until_);
+  disk_->ForgetBefore(saved_dropped_until_.value_or(dropped_until_));
 }
 
 void History::Tidy(uint64_t time) {
   Expire(time);
+  overlays_->Tick();
   MutexLock lock(mutex_);
+  const uint64_t long_ago = Before(time, kLongestSnapshotLifetime);
+  absl::erase_if(forgotten_, [&](const auto& one) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const uint64_t last = std::max(one.second.lost_until, one.second.on_disk_until);
+    if (last < long_ago) of_all_.lost_until = std::max(of_all_.lost_until, last);
+    return last < long_ago;
+  });
+  arrivals_.Tick(IsInUse() ? std::optional(FirstNeeded()) : std::nullopt);
+  if (!arrivals_.Wanted(0).empty()) options_.on_wanted();
   const bool is_crowded = std::exchange(is_crowded_, false);
   lock.unlock();
   if (is_crowded) Spill(options_.most_bytes / 2).IgnoreError();
-  const MutexLock changing(disk_mutex_);
+
+  MutexLock changing(disk_mutex_);
   lock.lock();
-  const bool is_unneeded = disk_ != nullptr && disk_->latest() <= dropped_until_;
   const bool has_disk = disk_ != nullptr;
+  const bool is_kept = saved_dropped_until_.has_value();
+  const bool is_in_use = IsInUse();
+  // A kept table without versions still says that snapshots are in use.
+  const bool is_unneeded = has_disk && disk_->latest() <= dropped_until_ && (disk_->latest() != 0 || !is_in_use);
   lock.unlock();
-  if (is_unneeded || (has_disk && IsShortOfSpace(store_))) DropDisk();
+  if (is_unneeded || (has_disk && IsShortOfSpace(store_))) {
+    DropDisk();
+  } else if (is_kept && !is_in_use) {
+    Disk()->Release();
+    lock.lock();
+    saved_dropped_until_.reset();
+    lock.unlock();
+  }
+  changing.unlock();
+  lock.lock();
+  const bool is_unsaved = is_unsaved_;
+  lock.unlock();
+  if (is_unsaved) SaveIfInUse();
 }
 
 absl::Status History::Spill(size_t kept_bytes, uint64_t asked) {
@@ -205,23 +276,33 @@ absl::Status History::AddToDisk(std::span<const SharedVersion> versions) {
     }
     return Disk()->Add(versions);
   };
-  absl::Status status = add();
-  if (status.ok()) return status;
-  if (Disk() != nullptr)
-    LogWarn("shard", "drops the old versions on disk, so old snapshots fail", {{"status", status}});
+  const absl::Status status = add();
+  return status.ok() ? status : GiveUpDisk(status);
+}
+
+absl::Status History::GiveUpDisk(const absl::Status& why) {
+  if (Disk() != nullptr) LogWarn("shard", "drops the old versions on disk, so old snapshots fail", {{"status", why}});
   DropDisk();
-  return rpc::SnapshotUnavailable(StrCat("the shard cannot keep old versions on its disk: ", MessageOf(status)));
+  return rpc::SnapshotUnavailable(StrCat("the shard cannot keep old versions on its disk: ", MessageOf(why)));
 }
 
 void History::DropDisk() {
+  if (Disk() == nullptr) return;
+  Disk()->Release();
   std::shared_ptr<DiskHistory> dropped;  // its files are removed without the lock
   const MutexLock lock(mutex_);
   dropped = std::exchange(disk_, nullptr);
-  if (dropped != nullptr) dropped_until_ = std::max(dropped_until_, dropped->latest());
+  dropped_until_ = std::max(dropped_until_, dropped->latest());
+  saved_dropped_until_.reset();
+  is_unsaved_ = true;
 }
 
 absl::StatusOr<uint64_t> History::HorizonOf(const Arrivals::Question& question) {
-  const Arrivals::Answer answer = arrivals_.Ask(question, horizon_);
+  if (is_gap_new_ && question.time < missed_until_) {
+    options_.on_wanted();
+    return NotYetAtHand("the replica asks its peers for the old versions that the snapshot needs");
+  }
+  const Arrivals::Answer answer = arrivals_.Ask(question, OwnHorizon(question.collection));
   if (answer.is_wanted) options_.on_wanted();
   if (answer.must_wait) return NotYetAtHand("the shard still fetches the old versions that the snapshot needs");
   return std::max(answer.horizon, dropped_until_);
@@ -266,7 +347,7 @@ absl::StatusOr<SharedVersion> History::FirstAfter(CollectionId collection, const
     lock.lock();
     TERRANE_RETURN_IF_ERROR(reaches());
   }
-  const bool needs_disk = time < std::max(only_disk_until_, unhashed_until_) && disk_ != nullptr;
+  const bool needs_disk = (time < unhashed_until_ || NeedsDisk(collection, time)) && disk_ != nullptr;
   if (needs_disk && reach == storage::Reach::kMemory) return NeedsWorker();
   SharedVersion first = FirstInMemory(collection, place, time);
   if (!needs_disk) return first;
@@ -277,47 +358,81 @@ absl::StatusOr<SharedVersion> History::FirstAfter(CollectionId collection, const
   return stored != nullptr && (first == nullptr || stored->time < first->time) ? stored : first;
 }
 
-absl::StatusOr<std::optional<std::vector<SharedVersion>>> History::AllInMemory(CollectionId collection, uint64_t time,
-                                                                               size_t most) {
-  std::vector<SharedVersion> all;
-  MutexLock lock(mutex_);
-  const Number end = End();
+History::Number History::FirstEntryAfter(uint64_t time) const {
   const auto later =
       std::ranges::partition_point(changes_, [time](const Change& one) { return one.entry_time <= time; });
-  for (Number number = first_ + static_cast<Number>(later - changes_.begin());;) {
-    TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
-    if (time < only_disk_until_ || all.size() > most) return std::nullopt;
-    // What was forgotten meanwhile counts before the snapshot.
+  return first_ + static_cast<Number>(later - changes_.begin());
+}
+
+bool History::VisitInMemory(CollectionId collection, uint64_t time, Number* next,
+                            absl::FunctionRef<bool(const SharedVersion&)> take) const {
+  const Number end = End();
+  for (Number& number = *next; !NeedsDisk(collection, time);) {
     number = std::max(number, first_);
     for (const Number pause = std::min(end, number + kReadAtOnce); number < pause; ++number) {
       const SharedVersion& version = changes_[number - first_].version;
-      if (version->collection == collection && version->time > time) all.push_back(version);
+      if (version->collection == collection && version->time > time && !take(version)) return false;
     }
-    if (number >= end) return all;
-    lock.unlock();
-    lock.lock();
+    if (number >= end) return true;
+    mutex_.unlock();
+    mutex_.lock();
   }
+  return false;
+}
+
+bool History::ChangesAfter(CollectionId collection, uint64_t time, size_t most,
+                           std::vector<SharedVersion>* versions) const {
+  if (time >= newest_time_.load()) return true;
+  const size_t before = versions->size();
+  MutexLock lock(mutex_);
+  Number next = FirstEntryAfter(time);
+  const auto has_all = [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    return time >= OwnHorizon(collection) && !arrivals_.AnyAfter(collection, time);
+  };
+  const auto take = [&](const SharedVersion& version) {
+    versions->push_back(version);
+    return versions->size() - before <= most;
+  };
+  if (has_all() && VisitInMemory(collection, time, &next, take) && has_all()) return true;
+  lock.unlock();
+  versions->resize(before);
+  return false;
+}
+
+absl::StatusOr<std::shared_ptr<Overlay>> History::OverlayInMemory(CollectionId collection, uint64_t time, size_t most) {
+  KeptOverlays::Kept kept = overlays_->Take(collection, time);
+  std::vector<SharedVersion> versions;
+  const auto take = [&](const SharedVersion& version) {
+    versions.push_back(version);
+    return versions.size() <= most;
+  };
+  MutexLock lock(mutex_);
+  TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
+  const Number first = kept.next_change = std::max(kept.next_change, FirstEntryAfter(time));
+  if (!VisitInMemory(collection, time, &kept.next_change, take)) return nullptr;
+  TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
+  lock.unlock();
+  kept.work += kept.next_change - first;
+  for (const SharedVersion& version : versions) {
+    if (!kept.overlay->Has(version->place())) kept.overlay->Put(version->place(), DocumentOf(version));
+  }
+  return overlays_->Lend(std::move(kept));
 }
 
 absl::StatusOr<std::shared_ptr<Overlay>> History::OverlayAt(CollectionId collection, uint64_t time,
                                                             storage::Reach reach) {
-  TERRANE_ASSIGN_OR_RETURN(auto all, AllInMemory(collection, time, kMostSortedChanges));
-  if (!all) {
-    if (reach == storage::Reach::kMemory) return NeedsWorker();
-    const absl::Status spilled = Spill(0, time);
-    if (spilled.ok()) {
-      const MutexLock lock(mutex_);
-      TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
-      return disk_ != nullptr ? disk_->OverlayAt(collection, time) : std::make_shared<MemoryOverlay>();
-    }
-    TERRANE_ASSIGN_OR_RETURN(all, AllInMemory(collection, time, SIZE_MAX));
-    if (!all) return spilled;
+  if (time >= newest_time_.load()) return std::make_shared<MemoryOverlay>();
+  TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<Overlay> overlay, OverlayInMemory(collection, time, kMostSortedChanges));
+  if (overlay != nullptr) return overlay;
+  if (reach == storage::Reach::kMemory) return NeedsWorker();
+  if (const absl::Status spilled = Spill(0, time); !spilled.ok()) {
+    TERRANE_ASSIGN_OR_RETURN(overlay, OverlayInMemory(collection, time, SIZE_MAX));
+    if (overlay == nullptr) return spilled;
+    return overlay;
   }
-  const auto overlay = std::make_shared<MemoryOverlay>();
-  for (const SharedVersion& version : *all) {
-    if (!overlay->Has(version->place())) overlay->Put(version->place(), DocumentOf(version));
-  }
-  return overlay;
+  const MutexLock lock(mutex_);
+  TERRANE_RETURN_IF_ERROR(CheckReaches(collection, KeyRange(), time));
+  return disk_ != nullptr ? disk_->OverlayAt(collection, time) : std::make_shared<MemoryOverlay>();
 }
 
 }  // namespace terrane::shard
