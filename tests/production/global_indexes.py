@@ -45,12 +45,11 @@ def expect_unique(users: Any) -> None:
     heir = {"_id": freed["_id"] + 1000, "team": freed["team"] + 1, "mail": freed["mail"]}
     users.insert_one(heir)
     assert list(users.aggregate([{"$match": {"mail": freed["mail"]}}])) == [heir]
-    with users.database.client.start_session() as session:  # its snapshot keeps the holder whose value it takes
+    with users.database.client.start_session() as session:  # its snapshot keeps the holder
         session.start_transaction()
         assert users.find_one({"mail": heir["mail"]}, session=session) == heir
         users.delete_one(heir)
-        users.insert_one(freed, session=session)
-        assert list(users.find({"mail": heir["mail"]}, session=session).sort("_id")) == [freed, heir]
+        expect_code(11000, lambda: users.insert_one(freed, session=session))
         session.abort_transaction()
     users.insert_one(heir)
 

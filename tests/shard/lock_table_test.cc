@@ -153,8 +153,7 @@ class WriteLocksTest : public ::testing::Test {
 
 TEST_F(WriteLocksTest, GoWithTheirChunk) {
   ASSERT_EQ(Take(source_, "ann", 1), v1::ErrorDetail::UNKNOWN);
-  v1::HandedLocks handed;
-  ASSERT_TRUE(source_.HandOver(CopyId(1), "s2", &handed));
+  const v1::HandedLocks handed = source_.HandOver(CopyId(1), "s2");
   target_.TakeOver(CopyId(2), &handed);
   EXPECT_EQ(Take(target_, "bob", 2), v1::ErrorDetail::WRITE_CONFLICT);
   bool is_woken = false;
@@ -167,11 +166,22 @@ TEST_F(WriteLocksTest, GoWithTheirChunk) {
   EXPECT_TRUE(is_woken);
 }
 
+TEST_F(WriteLocksTest, QuickMovesAfterAnElectionDoNotKeepRenewingTheWait) {
+  source_.BeginTerm(/*after_transactions=*/true);
+  WriteLocks* owner = &source_;
+  WriteLocks* other = &target_;
+  for (int move = 1; move <= 7; ++move) {
+    time_.Advance(kLockRenewal);
+    const v1::HandedLocks handed = owner->HandOver(CopyId(1), "other");
+    std::swap(owner, other);
+    owner->TakeOver(CopyId(1), &handed);
+    EXPECT_EQ(Take(*owner, "bob", 1), move < 6 ? v1::ErrorDetail::CHUNK_MOVING : v1::ErrorDetail::UNKNOWN) << move;
+  }
+}
+
 TEST_F(WriteLocksTest, ANewLeaderWaitsForTheLocksOfTheOldOne) {
   target_.BeginTerm(/*after_transactions=*/true);
   EXPECT_EQ(Take(target_, "bob", 1), v1::ErrorDetail::CHUNK_MOVING);
-  v1::HandedLocks handed;
-  EXPECT_FALSE(target_.HandOver(CopyId(1), "s2", &handed));
   v1::ShardLocksRequest renewal = RequestOf("ann");
   EXPECT_EQ(target_.Keep(renewal).state(), v1::ShardLocksResponse::UNKNOWN);
   renewal.add_lost()->set_copy_id(1);

@@ -22,47 +22,79 @@ Task<absl::StatusOr<std::string>> ReadWhole(const CallEnvironment* calls, CallSc
   get->request.mutable_key()->set_shard_key(shard_key);
   get->request.mutable_key()->set_id(id);
   *get->request.mutable_read() = read;
-  get->request.mutable_read()->set_whole_commits(true);
   const absl::StatusOr<bool> was_sent = co_await get->Await();
   if (!was_sent.ok()) co_return was_sent.status();
   co_return std::move(*get->response.mutable_document());
 }
 
-// The same for all documents with these `_id`s, outside of any transaction. `take` gets each.
+using DocumentKey = std::pair<std::string, std::string>;
+using TakeMatch = std::function<absl::Status(std::string_view)>;
+
+CallScope ScopeOfHolders(const StatementContext& context, CollectionId collection, Held held) {
+  return {collection, context.NextDeadline(), held == Held::kInSnapshot ? context.caller : nullptr};
+}
+
+// As ReadWhole, for all matches. `take` gets each, until it has set `*has_enough`.
+Task<> ReadMatches(const StatementContext& context, const OpenCollection& collection, v1::ShardScanRequest request,
+                   Held held, const TakeMatch& take, const bool* has_enough = nullptr) {
+  TERRANE_CO_ASSIGN_OR_RETURN(const FilterPlan plan, PlanFilter(collection.pattern, request.filter()));
+  const auto walk = WalkInKeyOrder({context.environment->calls, ScopeOfHolders(context, collection.id, held),
+                                    [&context] { return context.NextDeadline(); }},
+                                   PiecesOf(plan), kScan, std::move(request));
+  absl::Status status;
+  for (bool is_last = false; !is_last && status.ok();) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page, co_await walk->Next());
+    for (const std::string_view found : page.documents) status.Update(take(found));
+    is_last = page.is_last || (has_enough != nullptr && *has_enough);
+  }
+  walk->Stop();
+  co_return status;
+}
+
 Task<> ReadByIds(const StatementContext& context, const OpenCollection& collection, const document::ArrayBuilder& ids,
-                 const std::function<absl::Status(std::string_view)>& take) {
+                 Held held, const TakeMatch& take) {
   v1::ShardScanRequest request;
-  request.mutable_read()->set_whole_commits(true);
   TERRANE_CO_ASSIGN_OR_RETURN(
       *request.mutable_filter(),
       collection.FilterOf(v1::BSON,
                           document::Builder().Append("_id", document::Builder().Append("$in", ids)).Finish()));
-  TERRANE_CO_ASSIGN_OR_RETURN(const FilterPlan plan, PlanFilter(collection.pattern, request.filter()));
-  const auto walk =
-      WalkInKeyOrder({context.environment->calls, {collection.id}, [&context] { return context.NextDeadline(); }},
-                     PiecesOf(plan), kScan, std::move(request));
-  absl::Status status;
-  for (bool is_last = false; !is_last && status.ok();) {
-    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page,
-                                co_await Callback<absl::StatusOr<WalkPage>>([&](auto then) { walk->Next(then); }));
-    for (const std::string_view found : page.documents) status.Update(take(found));
-    is_last = page.is_last;
-  }
-  walk->Stop();
-  co_return status;
+  co_return co_await ReadMatches(context, collection, std::move(request), held, take);
+}
+
+absl::StatusOr<DocumentKey> PlaceOfMatch(const OpenCollection& collection, std::string_view stored) {
+  DocumentKey place;
+  TERRANE_ASSIGN_OR_RETURN(place.first, collection.pattern.EncodeWithNulls(stored));
+  TERRANE_ASSIGN_OR_RETURN(place.second, document::EncodeIdFromDocument(stored));
+  return place;
+}
+
+// As WriteSet::Find.
+std::optional<std::string> OwnVersion(const StatementContext& context, const DocumentKey& place) {
+  const std::shared_ptr<InTransaction> statement =
+      context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
+  if (statement == nullptr) return std::nullopt;
+  return statement->transaction->WithChanges([&](const WriteSet& changes) {
+    return changes.Find({context.collection->id, place.first, place.second});
+  });
+}
+
+bool HasWantedValue(const WantedEntry& wanted, std::string_view bson) {
+  if (bson.empty()) return false;
+  const absl::StatusOr<document::IndexKey::Entries> has = wanted.index->key.EntriesOf(bson);
+  return has.ok() && std::ranges::binary_search(has->values, wanted.values);
 }
 
 // Reads each document once, however many of the entries name it.
 class HolderSearch {
  public:
   HolderSearch(const StatementContext& context, const OpenGlobalIndex& index,
-               std::span<const routing::GlobalEntry> entries)
+               std::span<const routing::GlobalEntry> entries, Held held)
       : context_(context),
         collection_(*context.collection),
         index_(index),
         entries_(entries),
-        keys_(entries.size()),
-        statement_(context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr) {}
+        held_(held),
+        keys_(entries.size()) {}
 
   Task<absl::StatusOr<std::vector<std::string>>> Run() {
     constexpr size_t kReadsAtOnce = 32;
@@ -86,19 +118,11 @@ class HolderSearch {
   }
 
  private:
-  using Place = std::pair<std::string, std::string>;
   using Numbers = std::vector<size_t>;  // of entries
 
-  std::optional<std::string> OwnVersion(const Place& place) const {
-    if (statement_ == nullptr) return std::nullopt;
-    return statement_->transaction->WithChanges([&](const WriteSet& changes) {
-      return changes.Find({collection_.id, place.first, place.second});
-    });
-  }
-
-  Task<> ReadAt(const Place& place, const Numbers& numbers) {
-    if (const std::optional<std::string> own = OwnVersion(place)) co_return Look(place, *own, numbers);
-    const CallScope scope{collection_.id, context_.NextDeadline()};
+  Task<> ReadAt(const DocumentKey& place, const Numbers& numbers) {
+    if (const std::optional<std::string> own = OwnVersion(context_, place)) co_return Look(place, *own, numbers);
+    const CallScope scope = ScopeOfHolders(context_, collection_.id, held_);
     TERRANE_CO_ASSIGN_OR_RETURN(const std::string stored,
                                 co_await ReadWhole(context_.environment->calls, scope, place.first, place.second,
                                                    v1::ReadOptions::default_instance()));
@@ -113,24 +137,23 @@ class HolderSearch {
       TERRANE_CO_ASSIGN_OR_RETURN(const document::Value id, document::DecodeKey(&encoded));
       ids.Add(id);
     }
-    const std::function<absl::Status(std::string_view)> take = [this](std::string_view stored) -> absl::Status {
-      Place place;
-      TERRANE_ASSIGN_OR_RETURN(place.first, collection_.pattern.EncodeWithNulls(stored));
-      TERRANE_ASSIGN_OR_RETURN(place.second, document::EncodeIdFromDocument(stored));
-      const std::optional<std::string> own = OwnVersion(place);
+    const TakeMatch take = [this](std::string_view stored) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(const DocumentKey place, PlaceOfMatch(collection_, stored));
+      const std::optional<std::string> own = OwnVersion(context_, place);
       return Look(place, own ? std::string_view(*own) : stored, by_id_[place.second]);
     };
-    co_return co_await ReadByIds(context_, collection_, ids, take);
+    co_return co_await ReadByIds(context_, collection_, ids, held_, take);
   }
 
-  absl::Status Look(const Place& place, std::string_view bson, const Numbers& numbers) {
+  absl::Status Look(const DocumentKey& place, std::string_view bson, const Numbers& numbers) {
     if (bson.empty()) return absl::OkStatus();
     TERRANE_ASSIGN_OR_RETURN(const document::IndexKey::Entries has, index_.key.EntriesOf(bson));
     std::set<std::string> names;
     for (const std::string& values : has.values) names.insert(NameOfValue(values));
     for (const size_t i : numbers) {
       // Two documents can have the same `_id`, and one of them may be the one that wants the value.
-      if (names.contains(entries_[i].name) && (keys_[i].empty() || !OwnVersion(place))) keys_[i] = place.first;
+      if (names.contains(entries_[i].name) && (keys_[i].empty() || !OwnVersion(context_, place)))
+        keys_[i] = place.first;
     }
     return absl::OkStatus();
   }
@@ -139,9 +162,9 @@ class HolderSearch {
   const OpenCollection& collection_;
   const OpenGlobalIndex& index_;
   const std::span<const routing::GlobalEntry> entries_;
+  const Held held_;
   std::vector<std::string> keys_;  // each read writes its own elements
-  const std::shared_ptr<InTransaction> statement_;
-  std::map<Place, Numbers> by_place_;
+  std::map<DocumentKey, Numbers> by_place_;
   std::map<std::string, Numbers> by_id_;
 };
 
@@ -201,10 +224,11 @@ std::optional<NamedValue> ValueToLookUp(const StatementContext& context, const F
 }
 
 Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const NamedValue& value,
-                                    const v1::ReadOptions& read) {
+                                    const v1::ReadOptions& read, std::shared_ptr<Moment> moment) {
   Lookup lookup;
   if (IsBeforeIndex(context, *value.index)) co_return lookup;
-  const CallScope scope{value.index->entries(), context.NextDeadline(), context.caller};
+  CallScope scope{value.index->entries(), context.NextDeadline(), context.caller};
+  scope.moment = std::move(moment);
   const std::string key = routing::KeyOfEntry(value.name);
   const std::string id = routing::IdOfEntry(value.name);
   const absl::StatusOr<std::string> stored = co_await ReadWhole(context.environment->calls, scope, key, id, read);
@@ -227,20 +251,57 @@ Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(co
   entries.id = wanted[0].index->entries();
   document::ArrayBuilder names;
   for (const WantedEntry& one : wanted) names.Add(document::Value::Binary(one.entry.name));
-  const std::function<absl::Status(std::string_view)> take = [&found](std::string_view stored) -> absl::Status {
+  const TakeMatch take = [&found](std::string_view stored) -> absl::Status {
     TERRANE_ASSIGN_OR_RETURN(const routing::GlobalEntry entry, routing::GlobalEntry::Parse(stored));
     found.emplace(entry.name, entry);
     return absl::OkStatus();
   };
-  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, entries, names, take));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, entries, names, Held::kNow, take));
   co_return found;
 }
 
 Task<absl::StatusOr<std::vector<std::string>>> FindHolders(const StatementContext& context,
                                                            const OpenGlobalIndex& index,
-                                                           std::span<const routing::GlobalEntry> entries) {
-  HolderSearch search(context, index, entries);
+                                                           std::span<const routing::GlobalEntry> entries, Held held) {
+  HolderSearch search(context, index, entries, held);
   co_return co_await search.Run();
+}
+
+Task<absl::StatusOr<bool>> HasOtherHolder(const StatementContext& context, const WantedEntry& wanted, Held held) {
+  v1::ShardScanRequest request;
+  request.set_page_bytes(int64_t{16} << 10);  // the first match mostly decides
+  request.mutable_search()->set_of_driver(true);
+  request.mutable_search()->set_hint_name(wanted.index->definition.name());
+  request.mutable_search()->set_entry(wanted.values);
+  bool found = false;
+  const TakeMatch take = [&](std::string_view stored) -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(const DocumentKey place, PlaceOfMatch(*context.collection, stored));
+    const std::optional<std::string> own = OwnVersion(context, place);
+    // In the snapshot, a later statement of the same request may have written it.
+    if (place == DocumentKey(wanted.entry.shard_key, wanted.entry.id) || (own && held == Held::kInSnapshot))
+      return absl::OkStatus();
+    found = found || HasWantedValue(wanted, own ? std::string_view(*own) : stored);
+    return absl::OkStatus();
+  };
+  TERRANE_CO_RETURN_IF_ERROR(
+      co_await ReadMatches(context, *context.collection, std::move(request), held, take, &found));
+  co_return found;
+}
+
+Task<absl::StatusOr<bool>> BringsValueAlong(const StatementContext& context, const WantedEntry& wanted) {
+  std::string_view encoded = wanted.entry.id;
+  TERRANE_CO_ASSIGN_OR_RETURN(const document::Value id, document::DecodeKey(&encoded));
+  document::ArrayBuilder ids;
+  ids.Add(id);
+  bool found = false;
+  const TakeMatch take = [&](std::string_view stored) -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(const DocumentKey place, PlaceOfMatch(*context.collection, stored));
+    const std::optional<std::string> own = OwnVersion(context, place);
+    found = found || (own && own->empty() && HasWantedValue(wanted, stored));
+    return absl::OkStatus();
+  };
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, *context.collection, ids, Held::kNow, take));
+  co_return found;
 }
 
 v1::WriteStatement StatementFor(const routing::GlobalEntry& entry) {

@@ -28,17 +28,25 @@ std::optional<NamedValue> ValueToLookUp(const StatementContext& context, const F
                                         const v1::SearchOptions& search, const v1::ReadOptions& read);
 // In the statement's transaction, if it has one.
 Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const NamedValue& value,
-                                    const v1::ReadOptions& read);
+                                    const v1::ReadOptions& read, std::shared_ptr<Moment> moment = nullptr);
 
 // The entries of these values as they are now, by name.
 Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(const StatementContext& context,
                                                                               std::span<const WantedEntry> wanted);
 
-// For each entry, the shard key of its document if that has the value now; otherwise empty. It reads no snapshot, so that a freed
-// value is free at once. The changes of the statement's transaction count.
+// Which documents a search for holders reads. The changes of the statement's transaction count in both cases.
+enum class Held { kNow, kInSnapshot };
+
+// For each entry, the shard key of its document if that has the value; otherwise empty.
 Task<absl::StatusOr<std::vector<std::string>>> FindHolders(const StatementContext& context,
                                                            const OpenGlobalIndex& index,
-                                                           std::span<const routing::GlobalEntry> entries);
+                                                           std::span<const routing::GlobalEntry> entries,
+                                                           Held held = Held::kNow);
+// For an index that may have duplicates, of which an entry names only one. It asks all shards whether a stored document other
+// than the wanted one has the value.
+Task<absl::StatusOr<bool>> HasOtherHolder(const StatementContext& context, const WantedEntry& wanted, Held held);
+// Whether the wanted document has the value under a former shard key, which the statement's transaction has changed.
+Task<absl::StatusOr<bool>> BringsValueAlong(const StatementContext& context, const WantedEntry& wanted);
 
 // A statement about an entry, without filter and update.
 v1::WriteStatement StatementFor(const routing::GlobalEntry& entry);

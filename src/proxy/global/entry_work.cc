@@ -186,9 +186,13 @@ class EntryRun {
     }
     TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<std::string> keys, co_await FindHolders(context_, *index_, entries));
     std::vector<v1::WriteStatement> statements;
+    int64_t freed = 0;
     for (size_t i = 0; i < entries.size(); ++i) {
       routing::GlobalEntry& entry = entries[i];
       if (!keys[i].empty() && entry.collection == context_.collection->id) continue;
+      // An old duplicate that the entry does not name may still have the value.
+      if (keys[i].empty() && index_->definition.prepare_unique()) continue;
+      freed += keys[i].empty() ? 1 : 0;
       entry.collection = context_.collection->id;
       entry.shard_key = keys[i];
       v1::WriteStatement& statement = statements.emplace_back(StatementFor(entry));
@@ -199,8 +203,7 @@ class EntryRun {
         co_await WriteEntries(context_, index_->entries(), statements);
     TERRANE_CO_RETURN_IF_ERROR(written.status());
     report_.set_seen(report_.seen() + std::ssize(entries));
-    report_.set_found(report_.found() +
-                      std::ranges::count_if(keys, [](const std::string& key) { return key.empty(); }));
+    report_.set_found(report_.found() + freed);
     rest_ = page.rest;
     co_return absl::OkStatus();
   }

@@ -3,6 +3,7 @@
 #include <climits>
 #include <set>
 
+#include "common/limits/feature_level.h"
 #include "document/builder.h"
 #include "net/rpc/duplicate_values.h"
 #include "net/rpc/part_status.h"
@@ -17,6 +18,64 @@ struct FirstDuplicate {
   std::pair<int, int> place{INT_MAX, 0};  // of its result, and among the values of that
   absl::Status error;
 };
+
+// For a value that no other document has now, but the snapshot still shows with one.
+absl::Status RefuseFreed(v1::FreedValues freed, const WantedEntry& wanted) {
+  const OpenGlobalIndex& index = *wanted.index;
+  if (freed == v1::FREED_IS_DUPLICATE) return rpc::DuplicateValues(index.definition, index.key, wanted.values);
+  return rpc::WriteConflict(
+      StrCat("another write has freed the same value in the unique index ", index.definition.name()));
+}
+
+// The first value that the transaction must not take, and why.
+struct Refusal {
+  size_t number = 0;
+  absl::Status why;  // OK: there is none
+};
+
+// Each entry names the only document that can have its value.
+Task<absl::StatusOr<Refusal>> RefusalByEntries(const StatementContext& inside, v1::FreedValues freed,
+                                               std::span<const WantedEntry> wanted, std::span<const TakenEntry> taken) {
+  const OpenGlobalIndex& index = *wanted[0].index;
+  std::vector<routing::GlobalEntry> former;
+  std::vector<size_t> numbers;
+  size_t end = 0;
+  for (; end < taken.size() && taken[end].other_id.empty(); ++end) {
+    const std::optional<routing::GlobalEntry>& before = taken[end].before;
+    if (freed == v1::FREED_IS_FREE || !before || before->is_leftover || before->Names(wanted[end].entry)) continue;
+    former.push_back(*before);
+    numbers.push_back(end);
+  }
+  TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<std::string> keys,
+                              co_await FindHolders(inside, index, former, Held::kInSnapshot));
+  for (size_t i = 0; i < former.size(); ++i) {
+    const WantedEntry& one = wanted[numbers[i]];
+    if (!keys[i].empty() && (former[i].id != one.entry.id || keys[i] != one.entry.shard_key))
+      co_return Refusal{numbers[i], RefuseFreed(freed, one)};
+  }
+  if (end == taken.size()) co_return Refusal();
+  co_return Refusal{end, rpc::DuplicateValues(index.definition, index.key, wanted[end].values)};
+}
+
+// An index with `prepare_unique` may have duplicates from before. An entry then only shows that its value may have holders.
+Task<absl::StatusOr<Refusal>> RefusalBySearch(const StatementContext& inside, v1::FreedValues freed,
+                                              std::span<const WantedEntry> wanted, std::span<const TakenEntry> taken) {
+  const OpenGlobalIndex& index = *wanted[0].index;
+  for (size_t i = 0; i < taken.size(); ++i) {
+    if (!taken[i].before) continue;
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool has_other, co_await HasOtherHolder(inside, wanted[i], Held::kNow));
+    if (has_other) {
+      TERRANE_CO_ASSIGN_OR_RETURN(const bool is_old_duplicate, co_await BringsValueAlong(inside, wanted[i]));
+      if (is_old_duplicate) continue;
+    }
+    if (has_other || !taken[i].other_id.empty())
+      co_return Refusal{i, rpc::DuplicateValues(index.definition, index.key, wanted[i].values)};
+    if (freed == v1::FREED_IS_FREE) continue;
+    TERRANE_CO_ASSIGN_OR_RETURN(const bool had_other, co_await HasOtherHolder(inside, wanted[i], Held::kInSnapshot));
+    if (had_other) co_return Refusal{i, RefuseFreed(freed, wanted[i])};
+  }
+  co_return Refusal();
+}
 
 Task<> TakeValuesOfIndex(StatementContext inside, CollectionId collection, uint32_t entries,
                          const v1::ShardWriteResponse& response, FirstDuplicate* first) {
@@ -36,10 +95,13 @@ Task<> TakeValuesOfIndex(StatementContext inside, CollectionId collection, uint3
     }
   }
   TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<TakenEntry> taken, co_await TakeEntries(inside, wanted));
-  for (size_t i = 0; i < taken.size(); ++i) {
-    if (!taken[i].other_id.empty() && places[i] < first->place)
-      *first = {places[i], rpc::DuplicateValues(index->definition, index->key, wanted[i].values)};
-  }
+  const bool searches =
+      index->definition.prepare_unique() && inside.environment->calls->table->Get()->feature_level() >= kVersion03Level;
+  const auto refuse = searches ? RefusalBySearch : RefusalByEntries;
+  const v1::FreedValues freed = InTransaction::Of(*inside.caller)->transaction->freed_values();
+  TERRANE_CO_ASSIGN_OR_RETURN(const Refusal refusal, co_await refuse(inside, freed, wanted, taken));
+  if (!absl::IsAlreadyExists(refusal.why)) co_return refusal.why;
+  if (places[refusal.number] < first->place) *first = {places[refusal.number], refusal.why};
   co_return absl::OkStatus();
 }
 
@@ -75,6 +137,7 @@ Task<absl::StatusOr<std::vector<TakenEntry>>> TakeEntries(const StatementContext
   for (size_t i = 0; i < wanted.size(); ++i) {
     if (!answers[i].answer().found()) continue;
     TERRANE_CO_ASSIGN_OR_RETURN(routing::GlobalEntry old, routing::GlobalEntry::Parse(answers[i].answer().document()));
+    taken[i].before = old;
     taken[i].was_right = old.Names(wanted[i].entry) && !old.is_leftover;
     if (old.Names(wanted[i].entry)) continue;
     others.push_back(std::move(old));

@@ -16,6 +16,7 @@ bool AddAbsentEntries(std::span<const WantedEntry> wanted, Transaction* transact
 struct TakenEntry {
   bool was_right = false;  // it has named the same document
   std::string other_id;    // encoded. Not empty: that document has the value, so the transaction must not commit
+  std::optional<routing::GlobalEntry> before;  // nullopt: there was none
 };
 // All are of one index, and take effect in their order.
 Task<absl::StatusOr<std::vector<TakenEntry>>> TakeEntries(const StatementContext& inside,

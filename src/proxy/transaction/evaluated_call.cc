@@ -47,6 +47,8 @@ absl::Status EvaluatedCall::Wrap(const routing::ChunkRoute& route, uint16_t meth
   if (transaction_.time_ == 0) request.mutable_claims()->Add(transaction_.claims_.begin(), transaction_.claims_.end());
   request.set_claim_ms(static_cast<uint32_t>(transaction_.claim_length_.count()));
   request.set_locking(transaction_.locking_);
+  request.set_skips_unchanged(transaction_.skips_unchanged_);
+  request.set_freed_values(transaction_.freed_values_);
   if (transaction_.time_ == 0 && transaction_.freshness_) request.set_least_time(transaction_.freshness_->LeastTime());
   if (MayLock()) transaction_.locks_->NoteShard(route.shard);
   request.set_only_reads(transaction_.only_reads_);
@@ -121,6 +123,12 @@ absl::Status EvaluatedCall::AddChanges() {
     transaction_.NoteClaim(change.claim());
     if (change.has_moved()) {
       changes.PassOnRetries(collection_, change);
+      const auto map = transaction_.environment_.calls->table->Get();
+      const routing::ChunkRoute* const from = map->Find(collection_, change.shard_key());
+      const routing::ChunkRoute* const to = map->Find(collection_, change.moved().shard_key());
+      // The shard may hear of the level before the proxy.
+      if (map->feature_level() >= kVersion03Level || change.step().part_of() != v1::ChangeNote::NOTHING)
+        changes.NoteKeyChange(collection_, from != nullptr && to != nullptr && from->shard == to->shard, &change);
       moved_ = std::move(*change.mutable_moved());
     }
     changes.Put(collection_, &change);

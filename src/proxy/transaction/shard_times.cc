@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/limits/feature_level.h"
 #include "proxy/route/background_call.h"
 #include "proxy/route/leader_absence.h"
 #include "proxy/statement.h"
@@ -14,12 +15,23 @@ namespace {
 constexpr std::chrono::nanoseconds kShortestRound = std::chrono::milliseconds(250);
 constexpr std::chrono::nanoseconds kLongestRound = std::chrono::seconds(1);
 constexpr std::chrono::milliseconds kBetweenRepeatedRounds(50);
+constexpr std::chrono::seconds kBetweenAnnouncements(10);
 
 }  // namespace
 
 void ShardTimes::Ask(bool only_reads, Then then) {
   if (!only_reads) return JoinRound(only_reads, std::move(then));
   AskUntilAllAnswer(LeaderAbsence::kLongestElection / kBetweenRepeatedRounds, std::move(then));
+}
+
+void ShardTimes::Announce() {
+  if (environment_.calls->table->Get()->feature_level() < kVersion02Level) return;
+  const MonotonicTime now = environment_.calls->clock->Now();
+  MutexLock lock(mutex_);
+  if (announced_ && now - *announced_ < kBetweenAnnouncements) return;
+  announced_ = now;
+  lock.unlock();
+  JoinRound(/*only_reads=*/true, [](const auto&) {});
 }
 
 void ShardTimes::AskUntilAllAnswer(int rounds_left, Then then) {

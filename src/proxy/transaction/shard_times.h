@@ -5,6 +5,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -30,6 +31,8 @@ class ShardTimes {
   // `only_reads`: as in v1::ShardTimeRequest. No driver begins such a read again, so it waits while a silent shard may still
   // be electing a leader.
   void Ask(bool only_reads, Then then);
+  // A snapshot outside of a transaction reads at a time that it has got elsewhere. All shards learn that these are in use.
+  void Announce();
 
  private:
   struct Round {
@@ -57,7 +60,8 @@ class ShardTimes {
   Mutex mutex_;
   std::shared_ptr<Round> running_ ABSL_GUARDED_BY(mutex_);
   std::vector<Then> waiting_ ABSL_GUARDED_BY(mutex_);  // for the next round
-  bool only_reads_ ABSL_GUARDED_BY(mutex_) = false;    // one of them has asked for that
+  std::optional<MonotonicTime> announced_ ABSL_GUARDED_BY(mutex_);
+  bool only_reads_ ABSL_GUARDED_BY(mutex_) = false;  // one of them has asked for that
   std::map<std::string, Shard> shards_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, MonotonicTime> missed_since_ ABSL_GUARDED_BY(mutex_);  // the shards that the last round lacks
 };

@@ -39,6 +39,8 @@ Transaction::Transaction(const StatementEnvironment* environment, Options option
       locking_(options.locking),
       only_reads_(options.only_reads),
       of_session_(options.of_session),
+      skips_unchanged_(options.skips_unchanged),
+      freed_values_(options.freed_values),
       author_(std::move(options.author)),
       sizes_(options.sizes),
       most_memory_(options.memory != nullptr ? static_cast<size_t>(options.memory->limit()) : SIZE_MAX),

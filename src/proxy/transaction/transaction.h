@@ -60,7 +60,9 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
     bool only_reads = false;                   // a snapshot outside of a transaction; the shards limit its life
     v1::WriteAuthor author{};                  // for change streams; it needs no name
     TransactionSizes sizes{};
-    bool of_session = false;  // its client may ask other proxies for the outcome (outcome_search.h)
+    bool of_session = false;       // its client may ask other proxies for the outcome (outcome_search.h)
+    bool skips_unchanged = false;  // this field and the next: as in v1::ShardEvaluateRequest
+    v1::FreedValues freed_values = v1::FREED_IS_FREE;
   };
   Transaction(const StatementEnvironment* environment, Options options);
 
@@ -71,6 +73,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   }
   const v1::RetryId& id() const { return id_; }
   const StatementEnvironment& environment() const { return environment_; }
+  v1::FreedValues freed_values() const { return freed_values_; }
   // 0: no shard has answered yet.
   uint64_t time() const;
   // Empty while nothing is changed.
@@ -179,6 +182,8 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   const v1::Locking locking_;
   const bool only_reads_;
   const bool of_session_;
+  const bool skips_unchanged_;
+  const v1::FreedValues freed_values_;
   const v1::WriteAuthor author_;
   const TransactionSizes sizes_;
   const size_t most_memory_;

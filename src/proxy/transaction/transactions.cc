@@ -45,6 +45,7 @@ v1::WriteAuthor AuthorOf(std::string_view session, std::string_view user, int64_
 }
 
 std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options) {
+  if (options.only_reads && options.time != 0) shard_times_.Announce();
   options.sizes = sizes_;
   options.memory = &memory_;
   return std::make_shared<Transaction>(&environment_, std::move(options));
@@ -63,12 +64,17 @@ std::shared_ptr<Turns> Transactions::TurnsOf(CollectionId collection, std::strin
 }
 
 absl::StatusOr<std::shared_ptr<Transaction>> Transactions::Begin(const v1::RetryId& id, v1::Locking locking,
-                                                                 v1::WriteAuthor author) {
+                                                                 v1::WriteAuthor author, bool follows_mongodb) {
   MutexLock lock(mutex_);
   const auto [found, is_new] = by_session_.try_emplace(id.session());
   if (is_new) found->second = entries_.emplace(entries_.end());
   Entry& entry = *found->second;
-  Transaction::Options options{.id = id, .locking = locking, .author = std::move(author), .of_session = true};
+  Transaction::Options options{.id = id,
+                               .locking = locking,
+                               .author = std::move(author),
+                               .of_session = true,
+                               .skips_unchanged = follows_mongodb,
+                               .freed_values = follows_mongodb ? v1::FREED_IS_DUPLICATE : v1::FREED_IS_CONFLICT};
   const std::shared_ptr<Transaction> before = entry.transaction;
   if (before != nullptr) {
     if (id.statement() == before->id().statement()) before->Fail(Aborted("its first statement has come twice"));

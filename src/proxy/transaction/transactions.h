@@ -28,9 +28,9 @@ class Transactions {
       : environment_(*environment), sizes_(sizes), memory_(most_bytes) {}
 
   // Aborts the session's open transaction. kFailedPrecondition: the session has used this number or a greater one.
-  // Change streams show `author`.
-  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, v1::Locking locking,
-                                                     v1::WriteAuthor author);
+  // Change streams show `author`. `follows_mongodb`: about writes that change nothing, and about freed unique values.
+  absl::StatusOr<std::shared_ptr<Transaction>> Begin(const v1::RetryId& id, v1::Locking locking, v1::WriteAuthor author,
+                                                     bool follows_mongodb = false);
   // NO_SUCH_TRANSACTION if it is not known here.
   absl::StatusOr<std::shared_ptr<Transaction>> Find(const v1::RetryId& id);
   // A transaction that belongs to no session: a batch, or a single read at a time.

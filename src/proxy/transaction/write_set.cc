@@ -28,7 +28,12 @@ void WriteSet::Put(CollectionId collection, v1::EvaluatedChange* change) {
 
 // The write before it needs its document from now on. That is mostly similar to the new one.
 void WriteSet::AddWrite(v1::EvaluatedChange* change, Document* document) {
-  size_t bytes = sizeof(v1::WriteStep) + change->step().paths().size();
+  v1::WriteStep& step = *change->mutable_step();
+  if (begun_update_ && step.kind() == v1::ChangeNote::INSERT) {
+    step.MergeFrom(*begun_update_);
+    begun_update_.reset();
+  }
+  size_t bytes = sizeof(v1::WriteStep) + step.paths().size() + step.before().size();
   if (!document->writes.empty()) {
     const std::string& before = document->versions.back().document;
     std::optional<std::string> patch =
@@ -36,7 +41,7 @@ void WriteSet::AddWrite(v1::EvaluatedChange* change, Document* document) {
     bytes += patch ? patch->size() : before.size();
     patch ? document->writes.back().set_patch(*std::move(patch)) : document->writes.back().set_document(before);
   }
-  document->writes.emplace_back(std::move(*change->mutable_step())).set_place(static_cast<uint32_t>(step_));
+  document->writes.emplace_back(std::move(step)).set_place(static_cast<uint32_t>(step_));
   bytes_of_writes_ += bytes;
   document->bytes_of_writes += bytes;
   most_bytes_of_writes_ = std::max(most_bytes_of_writes_, document->bytes_of_writes);
@@ -51,8 +56,17 @@ void WriteSet::ForgetWrites() {
   bytes_of_writes_ = most_bytes_of_writes_ = 0;
 }
 
-bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes) {
+bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, uint32_t time_step, std::vector<OrderedWrite> writes) {
   batch_ = batch;
+  const auto is_of_collection = [collection](const Entry& one) { return std::get<0>(one.first) == collection; };
+  // The entries of global indexes count at once. One that had another holder would then hide that from lookups too early.
+  const auto takes_over_entry = [&](const Entry& one) {
+    const std::vector<v1::WriteStep>& steps = one.second.writes;
+    return !is_of_collection(one) && !one.second.is_unseen &&
+           (steps.size() != 1 || steps[0].kind() != v1::ChangeNote::INSERT);
+  };
+  if (std::ranges::any_of(documents_, takes_over_entry)) time_step = 0;
+  uint32_t number = 0;
   for (OrderedWrite& write : writes) {
     const auto [document, is_new] =
         documents_.try_emplace({collection, std::string(write.shard_key), std::string(write.id)});
@@ -67,10 +81,10 @@ bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, std::vector<Ord
     version.step = ++step_;
     version.retry = std::move(write.retry);
     version.is_named = write.is_named;
+    version.delay = longest_delay_ = number++ * time_step;
     if (write.has_new_id) document->second.has_new_id = true;
   }
   steps_.clear();  // no statement follows
-  const auto is_of_collection = [collection](const Entry& one) { return std::get<0>(one.first) == collection; };
   return std::ranges::count_if(documents_, is_of_collection) == std::ssize(writes);
 }
 
@@ -106,6 +120,25 @@ void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange&
   std::set<std::string>& records = retries_[{collection, change.moved().shard_key(), change.id()}];
   if (auto earlier = retries_.extract({collection, change.shard_key(), change.id()})) records.merge(earlier.mapped());
   for (const std::string& record : change.retries()) other_bytes_ += records.insert(record).second ? record.size() : 0;
+}
+
+void WriteSet::NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change) {
+  const std::string& to = change->moved().shard_key();
+  auto earlier = first_keys_.extract({collection, change->shard_key(), change->id()});
+  const std::string first = earlier ? std::move(earlier.mapped()) : change->shard_key();
+  last_keys_.erase({collection, first, change->id()});
+  if (first != to) {
+    first_keys_[{collection, to, change->id()}] = first;
+    last_keys_[{collection, first, change->id()}] = to;
+    other_bytes_ += to.size();
+  }
+  if (!change->has_step()) return;
+  v1::WriteStep update = std::exchange(*change->mutable_step(), {});
+  change->mutable_step()->set_kind(update.kind());
+  if (!stays_in_shard || update.part_of() == v1::ChangeNote::NOTHING) return;
+  change->mutable_step()->set_part_of(update.part_of());
+  update.clear_kind();
+  begun_update_ = std::move(update);
 }
 
 void WriteSet::NoteValidation(CollectionId collection, uint64_t revision) {
@@ -166,6 +199,9 @@ WriteSet::Step WriteSet::AddBetween(CollectionId collection, Step from, Step unt
 void WriteSet::Clear() {
   unique_values_ = {};
   retries_.clear();
+  first_keys_.clear();
+  last_keys_.clear();
+  begun_update_.reset();
   validated_.clear();
   with_entries_.clear();
   names_.clear();

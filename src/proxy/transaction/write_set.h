@@ -31,6 +31,7 @@ class WriteSet {
     std::string retry{};   // of a statement of batch_
     std::vector<uint64_t> locks{};
     bool is_named = true;
+    uint32_t delay = 0;  // as in v1::Change
   };
   struct Document {
     std::vector<Version> versions;      // the oldest first; at least one
@@ -41,6 +42,7 @@ class WriteSet {
   };
   using Entry = std::pair<const Key, Document>;
 
+  Step step() const { return step_; }
   // Keeps what is visible now, until Unpin.
   Step Pin() { return *pinned_.insert(step_); }
   void Unpin(Step step) { pinned_.erase(pinned_.find(step)); }
@@ -61,9 +63,13 @@ class WriteSet {
     bool is_named = true;  // as in v1::Change
   };
   // The set then has exactly these of the collection. False: two of them have the same document, or the set has other changes.
-  bool SetOrder(CollectionId collection, uint64_t batch, std::vector<OrderedWrite> writes);
+  // They count at hybrid times that are `time_step` apart.
+  bool SetOrder(CollectionId collection, uint64_t batch, uint32_t time_step, std::vector<OrderedWrite> writes);
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
+  // For the same, from feature level 21 on, before Put. The commit will tell the shard where the document has gone. With
+  // `stays_in_shard`, change streams can show the delete and the insert as one write.
+  void NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change);
   // The commit will store this retry record with each changed document of the collection. `is_first`: it fails if one has it.
   void AddRetry(CollectionId collection, const std::string& record, bool is_first);
   // Inserts a document without a statement. False: the set has it already.
@@ -152,6 +158,9 @@ class WriteSet {
   std::map<std::pair<CollectionId, Step>, const Entry*> steps_;  // of the versions that statements have made
   absl::flat_hash_map<uint64_t, const Key*> unique_values_;      // with the document that has taken each one last
   std::map<Key, std::set<std::string>> retries_;   // of documents that have changed their shard key, by the new one
+  std::map<Key, std::string> first_keys_;          // of the same, by the new one
+  std::map<Key, std::string> last_keys_;           // the reverse
+  std::optional<v1::WriteStep> begun_update_;      // the next insert completes it
   std::map<CollectionId, uint64_t> validated_;     // the least revision
   std::map<CollectionId, uint64_t> with_entries_;  // the same
   std::map<CollectionId, uint64_t> names_;         // the same
@@ -166,6 +175,7 @@ class WriteSet {
   size_t most_bytes_of_writes_ = 0;
   bool replaced_ = false;
   uint64_t batch_ = 0;
+  uint32_t longest_delay_ = 0;
 };
 
 }  // namespace terrane::proxy

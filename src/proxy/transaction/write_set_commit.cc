@@ -71,6 +71,7 @@ void WriteSet::AddTo(const routing::ChunkMap& map, const Piece& piece,
       // The entries of global indexes have no name that could change.
       if (const auto name = names_.find(collection); name != names_.end()) part.set_name_revision(name->second);
       if (collection == writer_.first) part.set_writer(writer_.second);
+      part.set_longest_delay(longest_delay_);
       if (author_ && batch_ == 0) *part.mutable_author() = *author_;
     }
     AddToCommit(*entry, &*parts->rbegin());
@@ -83,6 +84,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
   v1::Change& last = *part->add_changes();
   Describe(key, version, &last);
   last.set_replaced(replaced_);
+  if (const auto moved = last_keys_.find(key); moved != last_keys_.end()) last.set_moved_to(moved->second);
   last.set_added(document.is_unseen);
   last.set_new_id(document.has_new_id && !last.deleted());
   if (batch_ == 0) {
@@ -90,6 +92,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
   } else {
     last.set_batch(batch_);
     last.set_place(static_cast<uint32_t>(version.step));
+    last.set_delay(version.delay);
     last.set_retry(version.retry);
     last.set_named(version.is_named);
     if (!document.writes.empty()) {

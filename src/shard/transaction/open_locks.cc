@@ -23,8 +23,9 @@ void TransactionPath::HandOverLocks(const v1::ReadOplogRequest& request, v1::Opl
   const std::shared_ptr<const Ownership> ownership = core_->applier->View();
   const OwnedChunk* const chunk = ownership->At(copy, request.range().min());
   if (chunk == nullptr || chunk->state == ChunkState::kOwned || chunk->fence != Position(last.position())) return;
-  v1::HandedLocks handed;
-  if (!write_locks_.HandOver(copy, request.reader(), &handed)) return;
+  v1::HandedLocks handed = write_locks_.HandOver(copy, request.reader());
+  // An older program would take them for all.
+  if (handed.incomplete_ms() != 0 && !core_->proposer->Knows(kVersion03Level)) return;
   const std::chrono::milliseconds length = core_->applier->history().LengthOfOpen(last.entry().hybrid_time());
   handed.set_history_ms(static_cast<uint32_t>(length.count()));
   *batch->mutable_locks() = std::move(handed);

@@ -32,8 +32,8 @@ absl::StatusOr<TransactionStatement::View> TransactionStatement::Overlay(View st
   }
   copy_ = copy;
   stored_ = std::move(stored);
-  overlay_ = OverlayView(&core_, stored_, copy, snapshot_);
-  if (!own_->empty()) overlay_ = OverlayView(&core_, overlay_, copy, own_);
+  at_snapshot_ = OverlayView(&core_, stored_, copy, snapshot_);
+  overlay_ = own_->empty() ? at_snapshot_ : OverlayView(&core_, at_snapshot_, copy, own_);
   return overlay_;
 }
 
@@ -87,22 +87,41 @@ absl::Status TransactionStatement::FitHolders(const IdHolders& finder, const Doc
   std::erase_if(*holders, [this](const IdHolders::Holder& one) { return own_->Has(one.place()); });
   for (const IdHolders::Holder& one : *holders)
     TERRANE_RETURN_IF_ERROR(CheckUnchanged(core_, one.copy, one.place(), time_, stored_->reach()));
-  // The transaction may have deleted them, by a change that this request does not have.
-  if (!holders->empty() && request_.own_is_partial()) response_.set_needs_all_own(true);
   const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy_);
   const CopyIndex* const index = IdIndexOf(schema.get());
-  if (own_->empty()) return absl::OkStatus();
-  std::vector<DocumentPlace> own = own_->Beginning(place.second);
+  std::string values(place.second);
   if (index != nullptr) {
-    TERRANE_RETURN_IF_ERROR(own_->Index(*schema).status());
-    TERRANE_ASSIGN_OR_RETURN(const document::IndexKey::Entries entries, index->key->EntriesOf(document));
-    own = own_->HoldersOf(index->id(), entries.values.front());
+    TERRANE_ASSIGN_OR_RETURN(document::IndexKey::Entries entries, index->key->EntriesOf(document));
+    values = std::move(entries.values.front());
   }
-  for (const DocumentPlace& other : own) {
+  if (holders->empty() && request_.freed_values() == v1::FREED_IS_DUPLICATE)
+    TERRANE_RETURN_IF_ERROR(AddFormerHolders(finder, place, index, values, holders));
+  // The transaction may have deleted them, by a change that this request does not have.
+  if (!holders->empty() && request_.own_is_partial()) response_.set_needs_all_own(true);
+  if (own_->empty()) return absl::OkStatus();
+  if (index != nullptr) TERRANE_RETURN_IF_ERROR(own_->Index(*schema).status());
+  for (const DocumentPlace& other : index != nullptr ? own_->HoldersOf(index->id(), values) : own_->Beginning(values)) {
     if (other != place && finder.Owns(other.first))
       holders->push_back({copy_, std::string(other.first), std::string(other.second)});
   }
   return absl::OkStatus();
+}
+
+// The old versions are those of the whole collection, so this also finds the holders in other copies.
+absl::Status TransactionStatement::AddFormerHolders(const IdHolders& finder, const DocumentPlace& place,
+                                                    const CopyIndex* index, const std::string& values,
+                                                    std::vector<IdHolders::Holder>* holders) const {
+  const auto add = [&](const auto& cursor) {
+    for (; cursor->Valid(); cursor->Next()) {
+      const DocumentPlace other(cursor->shard_key(), cursor->id());
+      if (other != place && (index != nullptr || other.second == place.second) && !own_->Has(other) &&
+          finder.Owns(other.first))
+        holders->push_back({copy_, std::string(other.first), std::string(other.second)});
+    }
+    return cursor->status();
+  };
+  return index != nullptr ? add(at_snapshot_->IndexEntries(copy_, index->prefix(), RangeOfKey(values)))
+                          : add(at_snapshot_->Documents(copy_, {values, document::PrefixEnd(values)}));
 }
 
 absl::Status TransactionStatement::Lock(LatchName name, v1::EvaluatedChange* collected) const {
@@ -142,18 +161,21 @@ absl::Status TransactionStatement::CheckBusyDocuments() const {
 
 // A repeated write without the shard key may meet the document under its new key first. It must find its record there too.
 absl::Status TransactionStatement::AddRetries(const v1::Change& left, v1::EvaluatedChange* collected) const {
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::RetryRecord> records,
+  TERRANE_ASSIGN_OR_RETURN(std::vector<v1::RetryRecord> records,
                            CarriedRetries(*stored_, copy_, left, core_.applier->feature_level()));
-  for (const v1::RetryRecord& record : records) {
+  for (v1::RetryRecord& record : records) {
+    record.set_carried(!record.of_one() && core_.applier->feature_level() >= kVersion03Level);
     // The outcome of a transaction is always found by its key.
     if (record.decision() == v1::RetryRecord::NO_TRANSACTION) collected->add_retries(record.SerializeAsString());
   }
   return absl::OkStatus();
 }
 
-// Such a change counts as a write. Applications use it to make sure that a document stays as they have read it.
+// Such a change counts as a write, unless the transaction follows MongoDB. Applications use it to make sure that a document
+// stays as they have read it.
 absl::StatusOr<bool> TransactionStatement::Complete(v1::Change* change) const {
   if (change->deleted() || !change->document().empty()) return true;
+  if (request_.skips_unchanged() && !change->replaced()) return false;
   v1::RetryRecord counts;
   if (!counts.ParseFromString(change->retry()) || counts.matched() == 0) return false;
   if (collected_.contains(DocumentLatch(copy_, change->shard_key(), change->id()))) return false;
@@ -190,7 +212,9 @@ absl::Status TransactionStatement::CheckUnique(int first) {
         change.add_unique_values(name);
         if (is_tolerated) continue;
         TERRANE_ASSIGN_OR_RETURN(const bool is_new, CheckNotStored(index, values));
-        if (is_new) TERRANE_RETURN_IF_ERROR(Lock(name, &change));
+        if (!is_new) continue;
+        TERRANE_RETURN_IF_ERROR(CheckNotInSnapshot(index, values));
+        TERRANE_RETURN_IF_ERROR(Lock(name, &change));
       }
     }
   }
@@ -227,6 +251,16 @@ absl::StatusOr<bool> TransactionStatement::CheckNotStored(const CopyIndex& index
   }
   TERRANE_RETURN_IF_ERROR(entry->status());
   return is_new;
+}
+
+// Such a holder has changed after the snapshot, so it is none of the transaction's own documents.
+absl::Status TransactionStatement::CheckNotInSnapshot(const CopyIndex& index, const std::string& values) const {
+  if (request_.freed_values() == v1::FREED_IS_FREE || !own_->HoldersOf(index.id(), values).empty())
+    return absl::OkStatus();
+  const auto holder = at_snapshot_->IndexEntries(copy_, index.prefix(), RangeOfKey(values));
+  if (!holder->Valid()) return holder->status();
+  if (request_.freed_values() == v1::FREED_IS_DUPLICATE) return DuplicateValues(index, values);
+  return rpc::WriteConflict(StrCat("another write has freed the same value in the ", index.Name()));
 }
 
 absl::Status TransactionStatement::NoteDuplicate(const CopyIndex& index, std::string_view values) const {

@@ -64,7 +64,7 @@ class TransactionStatement {
   absl::Status Lock(LatchName name, terrane::v1::EvaluatedChange* collected) const;
   absl::Status LockDocument(const terrane::v1::Change& change, terrane::v1::EvaluatedChange* collected);
   absl::Status AddRetries(const terrane::v1::Change& left, terrane::v1::EvaluatedChange* collected) const;
-  // Sets the document of a change that has matched it but left it as it was. False: the change has found nothing.
+  // Sets the document of a change that has matched it but left it as it was. False: the change does not count.
   absl::StatusOr<bool> Complete(terrane::v1::Change* change) const;
   // Checks the changes of the response from `first` on, and names their unique values.
   absl::Status CheckUnique(int first);
@@ -73,6 +73,10 @@ class TransactionStatement {
   // Returns whether the index lacks the values. Otherwise a document has them that this transaction has changed.
   absl::StatusOr<bool> CheckNotStored(const CopyIndex& index, const std::string& values) const;
   absl::Status NoteDuplicate(const CopyIndex& index, std::string_view values) const;
+  // For values that no stored document has. The transaction would see two holders if its snapshot had one.
+  absl::Status CheckNotInSnapshot(const CopyIndex& index, const std::string& values) const;
+  absl::Status AddFormerHolders(const IdHolders& finder, const DocumentPlace& place, const CopyIndex* index,
+                                const std::string& values, std::vector<IdHolders::Holder>* holders) const;
 
   const Core& core_;
   const Term term_;
@@ -81,9 +85,10 @@ class TransactionStatement {
   terrane::v1::ShardEvaluateResponse& response_;
   const std::shared_ptr<const PreparedList> prepared_;  // from before all views of this statement; null: none
   const std::shared_ptr<MemoryOverlay> own_;            // from before this statement
-  CopyId copy_;                                         // this field and the next three: of the last overlay
+  CopyId copy_;                                         // this field and the next four: of the last overlay
   View stored_;
   std::shared_ptr<shard::Overlay> snapshot_;
+  View at_snapshot_;  // without the own changes
   View overlay_;
   absl::Status failure_;
   std::vector<BusyDocument> busy_;

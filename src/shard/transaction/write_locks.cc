@@ -1,5 +1,6 @@
 #include "shard/transaction/write_locks.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/limits/transaction_limits.h"
@@ -11,6 +12,8 @@ namespace {
 
 constexpr std::chrono::milliseconds kLockTick{20};
 constexpr std::chrono::milliseconds kTimeForRenewals = 3 * kLockRenewal;
+// A chunk may move before the renewals have come, and then they must find its new owner. Further moves get no more time.
+constexpr std::chrono::milliseconds kLongestDoubt = 2 * kTimeForRenewals;
 
 absl::Status LockedByAnother(LatchName name) {
   return rpc::WriteConflict("another writer has locked the same document or unique value", name);
@@ -116,28 +119,35 @@ v1::ShardLocksResponse WriteLocks::Keep(const v1::ShardLocksRequest& request) {
   return response;
 }
 
-bool WriteLocks::HandOver(CopyId copy, const std::string& shard, v1::HandedLocks* handed) {
+v1::HandedLocks WriteLocks::HandOver(CopyId copy, const std::string& shard) {
   const MutexLock lock(mutex_);
-  if (clock_.Now() < complete_from_) return false;
-  *handed = table_.HandOver(copy, shard);
-  return true;
+  v1::HandedLocks handed = table_.HandOver(copy, shard);
+  if (const MonotonicTime now = clock_.Now(); now < complete_from_) {
+    const auto doubt = std::chrono::ceil<std::chrono::milliseconds>(doubt_ends_ - now);
+    handed.set_incomplete_ms(static_cast<uint32_t>(doubt.count()));
+  }
+  return handed;
+}
+
+void WriteLocks::AwaitRenewals(MonotonicTime now, std::chrono::milliseconds doubt) {
+  complete_from_ = std::max<MonotonicTime>(complete_from_, now + std::min(doubt, kTimeForRenewals));
+  doubt_ends_ = std::max<MonotonicTime>(doubt_ends_, now + doubt);
+  table_.DoubtAll();
 }
 
 void WriteLocks::TakeOver(CopyId copy, const v1::HandedLocks* handed) {
   Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (handed == nullptr) {
-      complete_from_ = now + kTimeForRenewals;
-      return table_.DoubtAll();
-    }
+    if (handed == nullptr) return AwaitRenewals(now, kLongestDoubt);
     for (const v1::HandedLocks::Holder& one : handed->holders())
       Restore({one.session(), one.number()}, copy, one.names(), now);
+    if (handed->incomplete_ms() != 0) AwaitRenewals(now, std::chrono::milliseconds(handed->incomplete_ms()));
   });
 }
 
 void WriteLocks::BeginTerm(bool after_transactions) {
   Update([&](MonotonicTime now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     table_.Clear();
-    if (after_transactions) complete_from_ = now + kTimeForRenewals;
+    if (after_transactions) AwaitRenewals(now, kLongestDoubt);
   });
 }
 

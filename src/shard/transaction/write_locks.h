@@ -38,8 +38,7 @@ class WriteLocks {
   std::vector<LockHolder> WritersIn(CopyId copy);
 
   terrane::v1::ShardLocksResponse Keep(const terrane::v1::ShardLocksRequest& request);
-  // False: locks may be missing here.
-  bool HandOver(CopyId copy, const std::string& shard, terrane::v1::HandedLocks* handed);
+  terrane::v1::HandedLocks HandOver(CopyId copy, const std::string& shard);
   // Null: the former owner has not told its locks.
   void TakeOver(CopyId copy, const terrane::v1::HandedLocks* handed);
   // `after_transactions`: an earlier leader may have granted locks.
@@ -54,6 +53,8 @@ class WriteLocks {
   void Update(absl::FunctionRef<void(MonotonicTime)> change);
   void Restore(LockHolder holder, CopyId copy, const Names& names, MonotonicTime now)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Locks may be missing for `doubt`.
+  void AwaitRenewals(MonotonicTime now, std::chrono::milliseconds doubt) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const Clock& clock_;
   Timer& timer_;
@@ -63,6 +64,7 @@ class WriteLocks {
   absl::flat_hash_map<LockTable::Ticket, std::function<void()>> waiting_ ABSL_GUARDED_BY(mutex_);
   LockTable::Ticket last_ticket_ ABSL_GUARDED_BY(mutex_) = 0;
   MonotonicTime complete_from_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();  // before, proxies may still bring locks
+  MonotonicTime doubt_ends_ ABSL_GUARDED_BY(mutex_) = MonotonicTime::min();  // the same for the next owner of a chunk
   bool ticks_ ABSL_GUARDED_BY(mutex_) = false;
   bool has_stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };

@@ -10,7 +10,7 @@ TEST_F(DriverTransactionsTest, LetsOnlyTheFirstOfTwoWritersOfADocumentCommit) {
   Fill(3);
   WireClient other(Address("p2"));
   auto first = Begin(), second = WireTransaction(&other), third = Begin();
-  EXPECT_EQ(first.Try(Setting(0, 0)), "ok");  // the value that it has
+  EXPECT_EQ(first.Try(Setting(0, 5)), "ok");
   EXPECT_EQ(second.Try(Setting(1, 7)), "ok");
   EXPECT_EQ(second.Try(Setting(0, 7)), kConflict);
   EXPECT_EQ(third.Try("{'find': 'c'}"), "ok");
@@ -170,15 +170,17 @@ TEST_F(DriverTransactionsTest, RefusesWithoutALabelWhatNoRepetitionCanDo) {
   EXPECT_EQ(Stored("{'x': {'$exists': true}}"), 10'000);
 }
 
-TEST_F(DriverTransactionsTest, CountsDocumentsThatItSetsToTheSameValueAgainstItsLimit) {
+TEST_F(DriverTransactionsTest, CountsOnlyTheDocumentsThatItChangesAgainstItsLimit) {
   Start({.shards = 1, .flags = {{local_cluster::Role::kProxy, {"--max-transaction-bytes=30MiB"}}}});
   Fill(70);
   Do(StrCat("{'update': 'c', 'updates': [{'q': {}, 'multi': true, 'u': {'$set': {'x': '", std::string(1 << 20, 'x'),
             "'}}}]}"));
-  std::string updates;
-  for (int id = 0; id < 70; ++id)
-    StrAppend(&updates, id == 0 ? "" : ", ", "{'q': {'_id': ", id, "}, 'u': {'$inc': {'n': 0}}}");
-  EXPECT_EQ(Begin().Try(StrCat("{'update': 'c', 'updates': [", updates, "]}")), "257");
+  for (const int added : {0, 1}) {
+    std::string updates;
+    for (int id = 0; id < 70; ++id)
+      StrAppend(&updates, id == 0 ? "" : ", ", "{'q': {'_id': ", id, "}, 'u': {'$inc': {'n': ", added, "}}}");
+    EXPECT_EQ(Begin().Try(StrCat("{'update': 'c', 'updates': [", updates, "]}")), added == 0 ? "ok" : "257");
+  }
 }
 
 TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAWriteAlthoughNoSnapshotWasInUse) {
