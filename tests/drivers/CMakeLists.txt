@@ -5,6 +5,7 @@ set_tests_properties(drivers.InstallsLockedPackages PROPERTIES FIXTURES_SETUP dr
 
 set(with_python KeepsMongoPortsOverRestarts PyMongoSurvivesMovesAndFailovers AppliesWritesOnceWhenProxyIsKilled
                 PyMongoTransactionsSurviveMovesAndFailovers RepeatsCommitAtAnotherProxy PyMongoWatchesChanges
+                WritesKeepTheOrderOfReads MeetsEachDocumentOnceWhileKeysChange
                 ReshardsACollectionOfPyMongoUnderTraffic PyMongoTransactionsCrossShards)
 set(with_node OldestNodeDriverSurvivesMovesAndFailovers NewestNodeDriverSurvivesMovesAndFailovers
               MongooseSurvivesMovesAndFailovers MongoshSurvivesMovesAndFailovers MongoshShowsAndChangesTheCluster

@@ -18,7 +18,9 @@ from pathlib import Path
 import pymongo
 
 from application import Application
+from changed_keys import meets_each_document_once
 from cluster import Cluster
+from order_of_writes import keeps_the_order_of_reads
 from repeated_commit import repeats_commit_at_another_proxy
 from resharded_collection import reshards_under_traffic
 from retried_writes import applies_writes_once_when_proxy_is_killed
@@ -149,6 +151,8 @@ TESTS: dict[str, Callable[[Cluster], None]] = {
     "MongoshShowsAndChangesTheCluster": mongosh_shows_and_changes_the_cluster,
     "AppliesWritesOnceWhenProxyIsKilled": applies_writes_once_when_proxy_is_killed,
     "PyMongoWatchesChanges": watches_changes,
+    "WritesKeepTheOrderOfReads": keeps_the_order_of_reads,
+    "MeetsEachDocumentOnceWhileKeysChange": meets_each_document_once,
     "ReshardsACollectionOfPyMongoUnderTraffic": reshards_under_traffic,
     "KeepsMongoPortsOverRestarts": keeps_mongo_ports_over_restarts,
 }

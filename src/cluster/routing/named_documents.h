@@ -19,8 +19,9 @@ DocumentNames NamedDocuments([[maybe_unused]] const Request& request) {
   DocumentNames names;
   if constexpr (std::is_same_v<Request, v1::ShardWriteRequest>) {
     for (const v1::WriteStatement& one : request.statements()) {
-      if (one.scope() != v1::WriteStatement::NAMED) return {};
-      names.emplace_back(one.shard_key(), one.id());
+      if (one.scope() != v1::WriteStatement::NAMED && one.listed().empty()) return {};
+      if (one.listed().empty()) names.emplace_back(one.shard_key(), one.id());
+      for (const v1::ListedMatch& listed : one.listed()) names.emplace_back(listed.shard_key(), listed.id());
     }
   } else if constexpr (std::is_same_v<Request, v1::ShardInsertRequest>) {
     for (const v1::Change& one : request.documents()) names.emplace_back(one.shard_key(), one.id());

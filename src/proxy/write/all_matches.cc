@@ -8,8 +8,9 @@
 #include "net/rpc/part_status.h"
 #include "proxy/route/replaced.h"
 #include "proxy/write/earlier_attempts.h"
+#include "proxy/write/listed_changes.h"
+#include "proxy/write/match_order.h"
 #include "proxy/write/one_document.h"
-#include "proxy/write/ordered_commit.h"
 #include "proxy/write/statement_token.h"
 
 namespace terrane::proxy {
@@ -18,20 +19,28 @@ namespace {
 constexpr size_t kFewestRangesOfWrite = 16;
 constexpr size_t kMostRangesOfWrite = 1024;
 
-void AddCountsOfPage(const v1::RetryRecord& counts, v1::RetryRecord* sum) {
-  sum->set_matched(sum->matched() + counts.matched());
-  sum->set_modified(sum->modified() + counts.modified());
-  sum->set_deleted(sum->deleted() + counts.deleted());
-}
-
 absl::Status CollectionHasLeft() {
   return rpc::WithReason(NotFound("the collection was dropped or renamed"), v1::ErrorDetail::NO_SUCH_COLLECTION);
 }
 
 class Sweep {
  public:
-  Sweep(const WriteContext& context, const Write& write, MonotonicTime answer_by)
-      : context_(context), write_(write), answer_by_(answer_by) {}
+  Sweep(const WriteContext& context, const Write& write, WallTime began, MonotonicTime answer_by)
+      : context_(context), write_(write), statement_(write.statement), answer_by_(answer_by) {
+    statement_.set_upsert(false);
+    if (statement_.has_search()) statement_.mutable_search()->clear_began();
+    if (const uint64_t time = SearchBegan(context, began); time != 0) statement_.mutable_search()->set_began(time);
+  }
+
+  // In the place of Run, for a statement that has all its keys left.
+  Task<> RunListed(std::vector<v1::ListedMatch> matches, StatementProgress* progress) {
+    ListedChanges changes(&context_, &statement_, &write_.plan.ranges);
+    for (v1::ListedMatch& match : std::exchange(matches, {})) changes.Add(std::move(match));
+    progress->left.clear();
+    absl::Status status = co_await changes.Run(&progress->counts);
+    has_begun_ = changes.has_begun();
+    co_return co_await End(std::move(status), progress);
+  }
 
   // Takes what it has done out of `progress`. After an error, the piece that has met it is the first one.
   Task<> Run(StatementProgress* progress) {
@@ -55,15 +64,7 @@ class Sweep {
     for (const Task<bool>& one : running) co_await one;
     absl::Status status;
     for (auto& [shard, walk] : walks) status.Update(Collect(&walk, progress));
-    // The statement must not begin again in the collection that has the name now.
-    if (has_begun_ && IsCollectionReplaced(status) && !context_.Map()->IsReplaced(context_.collection->id))
-      co_return CollectionHasLeft();
-    if (!status.ok() || !progress->left.empty() || !write_.statement.upsert() || progress->counts.matched() > 0)
-      co_return status;
-    Write upsert = write_;
-    upsert.AimAtFirstMatch();
-    TERRANE_CO_ASSIGN_OR_RETURN(progress->counts, co_await ChangeOne(context_, upsert));
-    co_return absl::OkStatus();
+    co_return co_await End(std::move(status), progress);
   }
 
   bool has_begun() const { return has_begun_; }
@@ -74,6 +75,18 @@ class Sweep {
     v1::RetryRecord counts;
     absl::Status status;
   };
+
+  Task<> End(absl::Status status, StatementProgress* progress) const {
+    // The statement must not begin again in the collection that has the name now.
+    if (has_begun_ && IsCollectionReplaced(status) && !context_.Map()->IsReplaced(context_.collection->id))
+      co_return CollectionHasLeft();
+    if (!status.ok() || !progress->left.empty() || !write_.statement.upsert() || progress->counts.matched() > 0)
+      co_return status;
+    Write upsert = write_;
+    upsert.AimAtFirstMatch();
+    TERRANE_CO_ASSIGN_OR_RETURN(progress->counts, co_await ChangeOne(context_, upsert));
+    co_return absl::OkStatus();
+  }
 
   std::map<ShardName, Walk> Divide(std::deque<WalkPiece> pieces) const {
     std::ranges::sort(pieces, {}, [](const WalkPiece& piece) { return std::string_view(piece.range.min); });
@@ -108,8 +121,7 @@ class Sweep {
       }
       const size_t before = walk->left.size();
       walk->status = was_sent.status();
-      if (walk->status.ok())
-        walk->status = co_await ChangeDeferred(page.request.statements(0), page.response.mutable_results(0));
+      if (walk->status.ok()) walk->status = co_await ChangeLeftOut(page.response.mutable_results(0));
       if (walk->status.ok()) walk->status = TakePage(page.response.results(0), walk);
       if (walk->status.ok() && !walk->left.empty()) walk->status = CheckName();
       if (!walk->status.ok()) has_failed_ = true;
@@ -120,37 +132,11 @@ class Sweep {
     co_return walk->left.empty();
   }
 
-  // Changes the matches of a page that take values of global indexes, and adds their counts. They get the retry records of the
-  // page. So after an error, the page can run again.
-  Task<> ChangeDeferred(const v1::WriteStatement& of_page, v1::WriteResult* result) {
-    std::deque<Write> writes;
-    Lane lane;
-    for (const v1::RangeProgress& range : result->ranges()) {
-      for (const v1::DocumentId& deferred : range.deferred()) {
-        Write& write = writes.emplace_back();
-        write.statement = of_page;
-        write.statement.clear_progress();
-        write.statement.set_of_many(true);
-        write.plan.id = deferred.id();
-        write.AimAt(deferred.shard_key());
-        lane.push_back(&write);
-      }
-    }
-    CommitSize size;
-    for (std::span<Write* const> left = lane; !left.empty();) {
-      const std::span together = left.first(CountWritesToCommit(context_, size.Of(left)));
-      std::vector<v1::RetryRecord> counts;
-      if (together.empty()) {
-        TERRANE_CO_ASSIGN_OR_RETURN(counts.emplace_back(), co_await ChangeOne(context_, *left[0]));
-        size.NoteAlone(true);
-      } else {
-        TERRANE_CO_ASSIGN_OR_RETURN(counts, co_await CommitInOrder(context_, together, /*expects_entries=*/true));
-        size.NoteCommit(together.size(), !counts.empty());
-      }
-      for (const v1::RetryRecord& one : counts) AddCountsOfPage(one, result->mutable_counts());
-      left = left.subspan(counts.size());
-    }
-    co_return absl::OkStatus();
+  // Changes the matches of a page that take values of global indexes or have got other shard keys, and adds their counts.
+  Task<> ChangeLeftOut(v1::WriteResult* result) const {
+    ListedChanges changes(&context_, &statement_, &write_.plan.ranges);
+    changes.AddLeftOut(*result);
+    co_return co_await changes.Run(result->mutable_counts());
   }
 
   // Below feature level 21, shards do not refuse the next page after a rename.
@@ -165,8 +151,7 @@ class Sweep {
   void FillPage(const std::deque<WalkPiece>& pieces, size_t most, ShardWrite* page) const {
     const WalkPiece& first = pieces.front();
     page->request.set_durable(v1::MAJORITY);
-    v1::WriteStatement& statement = *page->request.add_statements() = write_.statement;
-    statement.set_upsert(false);
+    v1::WriteStatement& statement = *page->request.add_statements() = statement_;
     routing::ToProto(first.range, statement.mutable_range());
     statement.mutable_progress()->set_resume(first.resume);
     if (first.filter != nullptr) SetFilter(*first.filter, &statement);
@@ -201,6 +186,7 @@ class Sweep {
 
   const WriteContext& context_;
   const Write& write_;
+  v1::WriteStatement statement_;  // as the pages have it
   const MonotonicTime answer_by_;
   std::atomic<bool> has_begun_ = false;
   std::atomic<bool> has_failed_ = false;
@@ -219,12 +205,21 @@ Task<> CountEarlierDeletions(const WriteContext& context, const Write& write, St
 }  // namespace
 
 Task<WriteOutcome> ChangeAllMatches(const WriteContext& context, const Write& write) {
-  Sweep sweep(context, write, MonotonicTime::max());
+  const WallTime began = context.clock().Wall();
+  Sweep sweep(context, write, began, MonotonicTime::max());
   StatementProgress progress;
   progress.left = PiecesOf(write.plan);
   WriteOutcome outcome;
   outcome.status = co_await CountEarlierDeletions(context, write, &progress);
-  if (outcome.status.ok()) outcome.status = co_await sweep.Run(&progress);
+  if (!outcome.status.ok()) co_return outcome;
+  auto listed = co_await ListInOrderOfRead(context, write, began);
+  if (!listed.ok()) {
+    outcome.status = listed.status();
+  } else if (std::optional<std::vector<v1::ListedMatch>>& matches = *listed) {
+    outcome.status = co_await sweep.RunListed(*std::move(matches), &progress);
+  } else {
+    outcome.status = co_await sweep.Run(&progress);
+  }
   outcome.counts = std::move(progress.counts);
   outcome.has_begun = sweep.has_begun();
   co_return outcome;
@@ -250,7 +245,7 @@ Task<WriteOutcome> ChangeSomeMatches(WriteContext context, Write write, const Wr
   if (step.resume_token.empty() || IsTokenOf(step.resume_token, collection.replaces))
     outcome.status = co_await CountEarlierDeletions(context, write, &*progress);
   if (!outcome.status.ok()) co_return outcome;
-  Sweep sweep(context, write, answer_by);
+  Sweep sweep(context, write, progress->began, answer_by);
   outcome.status = co_await sweep.Run(&*progress);
   // In a transaction, the next step would meet only an aborted one.
   const bool aborts = absl::IsInvalidArgument(outcome.status) && context.in_transaction();

@@ -1,5 +1,5 @@
 // Updates or deletes all matches: all at once, or in steps. Each shard gets one request at a time, for all its ranges. If
-// a range moves, its next page comes from the new owner. This header includes gRPC.
+// a range moves, its next page comes from the new owner. For the order of an index, see match_order.h. This header includes gRPC.
 #pragma once
 
 #include <string>

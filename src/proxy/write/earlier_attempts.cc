@@ -70,8 +70,9 @@ Task<absl::StatusOr<RecordAnswers>> AskAllForRecords(const StatementContext& con
     };
     if (std::erase_if(shards, [&map](const std::string& shard) { return map->FindShard(shard) == nullptr; }) > 0 &&
         std::ranges::any_of(request.statements(), may_be_lost)) {
-      co_return FailedPrecondition("the write is not repeated: its first attempt may have run in a former collection of "
-                                   "this name, on a shard that is removed");
+      co_return FailedPrecondition(
+          "the write is not repeated: its first attempt may have run in a former collection of "
+          "this name, on a shard that is removed");
     }
     std::vector<Task<absl::StatusOr<v1::FindRecordsResponse>>> running;
     running.reserve(shards.size());

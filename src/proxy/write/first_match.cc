@@ -7,6 +7,7 @@
 #include "common/base/mutex.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/too_old.h"
 
@@ -24,37 +25,30 @@ struct BestMatch {
 bool Precedes(const FirstMatch& a, const FirstMatch& b) {
   if (!a.has_first() || !b.has_first()) return a.has_first();
   if (a.changed() || b.changed()) return a.changed();
+  // An index that is being built or dropped may give its order only on some shards.
+  if (a.order() != b.order()) return a.order() > b.order();
   return std::tie(a.sort_key(), a.first().shard_key(), a.first().id()) <
          std::tie(b.sort_key(), b.first().shard_key(), b.first().id());
 }
 
-// Returns the first match of all pieces, or what an earlier attempt has changed. Without a sort, the shards of later keys are
+// Returns the first match of all pieces, or what an earlier attempt has changed. In key order, the shards of later keys are
 // not waited for, and older shards answer kInvalidArgument.
-Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const v1::WriteStatement& statement,
+Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const Write& write,
                                            std::deque<WalkPiece> pieces) {
-  v1::ShardFindFirstRequest request;
-  request.set_filter(routing::FilterWithOptions(statement));
-  request.set_sort(statement.sort().empty() ? document::Builder().Finish() : statement.sort());
-  *request.mutable_retry() = context.RetryOf(statement);
-  request.set_now_ms(statement.now_ms());
-  *request.mutable_search() = statement.search();
   BestMatch best;
-  const auto walk =
-      WalkInKeyOrder({context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }},
-                     std::move(pieces), kFindFirst, std::move(request), [&](FirstMatch& page) {
-                       const MutexLock lock(best.mutex);
-                       if (Precedes(page, best.first)) best.first.Swap(&page);
-                     });
-  for (bool goes_on = true; goes_on;) {
-    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page,
-                                co_await Callback<absl::StatusOr<WalkPage>>([&](auto then) { walk->Next(then); }));
+  const auto take = [&best](FirstMatch& page) {
     const MutexLock lock(best.mutex);
-    const bool is_known = page.rest && statement.sort().empty() && best.first.has_first() &&
-                          (best.first.changed() || best.first.first().shard_key() < page.rest->range.min);
-    goes_on = !page.is_last && !is_known;
-  }
-  walk->Stop();
-  best.mutex.AssumeHeld();  // a stopped walk passes on no answers
+    if (Precedes(page, best.first)) best.first.Swap(&page);
+  };
+  const auto is_known = [&](const WalkPage& page) {
+    const MutexLock lock(best.mutex);
+    const FirstMatch& first = best.first;
+    return page.rest && write.statement.sort().empty() && first.has_first() &&
+           (first.changed() || (first.order().empty() && first.first().shard_key() < page.rest->range.min));
+  };
+  TERRANE_CO_RETURN_IF_ERROR(
+      co_await WalkMatches(context, SearchOfWrite(context, write), std::move(pieces), take, is_known));
+  best.mutex.AssumeHeld();
   co_return std::move(best.first);
 }
 
@@ -90,15 +84,44 @@ Task<Counts> ChangeFound(const WriteContext& context, Write write, const FirstMa
     std::optional<Counts> counts = co_await SendAlone(context, write.statement);
     co_return *std::move(counts);
   }
-  // Up to the end of its chunk, so that a write that comes too late takes the next match.
+  // The rest of its chunk too, so that a write that comes too late takes the next match.
   std::deque<WalkPiece> rest = {{KeysOfOne(key), "", nullptr}};
   const auto map = context.Map();
-  if (const auto* const chunk = map->Find(context.collection->id, key); chunk != nullptr && !found.changed())
-    rest[0].range = KeyRange{key, chunk->range.max}.Intersect({key, write.plan.ranges.back().max});
+  if (const auto* const chunk = map->Find(context.collection->id, key); chunk != nullptr && !found.changed()) {
+    const std::vector<KeyRange>& ranges = write.plan.ranges;
+    rest[0].range = chunk->range.Intersect({found.order().empty() ? key : ranges.front().min, ranges.back().max});
+  }
   co_return co_await ChangeFirstOf(context, std::move(write.statement), std::move(rest));
 }
 
 }  // namespace
+
+v1::ShardFindFirstRequest SearchOfWrite(const WriteContext& context, const Write& write) {
+  const v1::WriteStatement& statement = write.statement;
+  v1::ShardFindFirstRequest request;
+  request.set_filter(routing::FilterWithOptions(statement));
+  request.set_sort(statement.sort().empty() ? document::Builder().Finish() : statement.sort());
+  // Each shard may get another part of the filter, and would choose another index for it.
+  if (statement.sort().empty()) request.set_order(PreferredOrder(*context.collection, statement.search(), write.plan));
+  *request.mutable_retry() = context.RetryOf(statement);
+  request.set_now_ms(statement.now_ms());
+  *request.mutable_search() = statement.search();
+  return request;
+}
+
+Task<> WalkMatches(const WriteContext& context, v1::ShardFindFirstRequest request, std::deque<WalkPiece> pieces,
+                   std::function<void(v1::ShardFindFirstResponse&)> take,
+                   std::function<bool(const WalkPage&)> has_enough) {
+  const auto walk =
+      WalkInKeyOrder({context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }},
+                     std::move(pieces), kFindFirst, std::move(request), std::move(take));
+  for (bool goes_on = true; goes_on;) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page, co_await walk->Next());
+    goes_on = !page.is_last && !has_enough(page);
+  }
+  walk->Stop();
+  co_return absl::OkStatus();
+}
 
 Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
   write.statement.mutable_progress()->Clear();  // of a search in a chunk that has been split since
@@ -111,7 +134,7 @@ Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
   }
   const bool sorts = !write.statement.sort().empty();
   while (true) {
-    const absl::StatusOr<FirstMatch> found = co_await FindFirst(context, write.statement, pieces);
+    const absl::StatusOr<FirstMatch> found = co_await FindFirst(context, write, pieces);
     // An older shard does not know the order of the keys.
     if (!sorts && (absl::IsInvalidArgument(found.status()) || absl::IsUnimplemented(found.status())))
       co_return co_await ChangeFirstOf(context, write.statement, pieces);
@@ -124,7 +147,8 @@ Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
 
 Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement) {
   using document::Builder;
-  v1::WriteStatement nothing;
+  Write search;
+  v1::WriteStatement& nothing = search.statement;
   nothing.set_number(statement.number());
   nothing.set_filter(
       Builder()
@@ -132,7 +156,7 @@ Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, c
           .Finish());
   nothing.set_sort(Builder().Append("_id", 1).Finish());
   const std::deque<WalkPiece> everywhere(1);
-  TERRANE_CO_ASSIGN_OR_RETURN(const FirstMatch found, co_await FindFirst(context, nothing, everywhere));
+  TERRANE_CO_ASSIGN_OR_RETURN(const FirstMatch found, co_await FindFirst(context, search, everywhere));
   co_return found.first().shard_key();
 }
 

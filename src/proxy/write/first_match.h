@@ -7,13 +7,24 @@
 // a match since, and the first attempt still runs.
 #pragma once
 
+#include <deque>
+#include <functional>
 #include <string>
 
+#include "proxy/route/walk_page.h"
+#include "proxy/route/walk_piece.h"
 #include "proxy/write/shard_write.h"
 
 namespace terrane::proxy {
 
 Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write);
+
+// The search for the documents of a write, without routes and ranges.
+v1::ShardFindFirstRequest SearchOfWrite(const WriteContext& context, const Write& write);
+// `take` gets each answer, on any thread, and none after the end. The walk ends early when `has_enough` says so.
+Task<> WalkMatches(const WriteContext& context, v1::ShardFindFirstRequest request, std::deque<WalkPiece> pieces,
+                   std::function<void(v1::ShardFindFirstResponse&)> take,
+                   std::function<bool(const WalkPage&)> has_enough);
 
 // The shard key under which the statement has left a retry record; empty: there is none.
 Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement);

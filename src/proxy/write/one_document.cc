@@ -11,7 +11,7 @@
 #include "document/server_timestamps.h"
 #include "net/rpc/retry_id_lifetime.h"
 #include "net/rpc/transaction_errors.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/first_match.h"
@@ -60,6 +60,7 @@ void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRec
   const v1::WriteStatement& statement = write.statement;
   outcome->set_checksum(statement.checksum());
   v1::RetryRecord record = *outcome;
+  record.set_follows(statement.follows());
   record.set_of_one(!statement.of_many() && context.Map()->feature_level() >= kVersion03Level);
   const OpenCollection& collection = *context.collection;
   *record.mutable_id() = context.RetryOf(statement);

@@ -73,7 +73,7 @@ uint64_t BatchOf(const v1::RetryId& id) {
 Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, AllCounts* counts) {
   // In another order, a statement could take a value that a later one frees.
   const auto takes_values = [&inside](const Write* write) {
-    return !write->inserts() && !write->statement.of_many() && MayTakeValues(*inside.collection, write->statement);
+    return !write->inserts() && MayTakeValues(*inside.collection, write->statement);
   };
   const bool keeps_order = std::ranges::any_of(writes, takes_values);
   std::map<const Write*, size_t> left;
@@ -104,10 +104,7 @@ Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, 
 }  // namespace
 
 size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> lane) {
-  constexpr size_t kSyncsOfACommit = 3;
   constexpr size_t kCommittedBytes = 4 << 20;
-  // The changed documents wait in the proxy, and their size is not known yet.
-  constexpr size_t kMostChanges = 256;
   constexpr size_t kMostWithEntries = 2000;
   if (lane.empty() || context.caller == nullptr || context.in_transaction()) return 0;
   const OpenCollection& collection = *context.collection;
@@ -124,7 +121,8 @@ size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> 
   size_t runs = 0;
   std::set<const routing::ChunkRoute*> chunks;
   std::set<std::pair<std::string_view, std::string_view>> changed;
-  for (const routing::ChunkRoute* route = nullptr; count < lane.size() && (inserts || count < kMostChanges); ++count) {
+  for (const routing::ChunkRoute* route = nullptr; count < lane.size() && (inserts || count < kMostChangesInCommit);
+       ++count) {
     const v1::WriteStatement& statement = lane[count]->statement;
     bytes += statement.update().size() + statement.shard_key().size() + statement.id().size();
     if (bytes > kCommittedBytes || !MayJoin(context, *lane[0], *lane[count], takes_values)) break;
@@ -173,12 +171,16 @@ Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::
     *record.mutable_id() = context.RetryOf(statement);
     if (writes[i]->inserts()) record.set_inserted(1);
     record.set_checksum(statement.checksum());
+    record.set_follows(statement.follows());
     record.set_of_one(!statement.of_many() && context.Map()->feature_level() >= kVersion03Level);
     ordered.push_back({statement.shard_key(), statement.id(), inserts ? statement.update() : std::string_view(),
                        record.SerializeAsString(), checks_ids, !statement.of_many()});
   }
+  // All times then lie in the lane of the shard that commits.
+  const auto map = context.Map();
+  const uint32_t time_step = map->feature_level() >= kVersion03Level ? TimeLane::StepFor(map->shards().size()) : 0;
   const auto set_order = [&](WriteSet& changes) {
-    return changes.SetOrder(context.collection->id, BatchOf(token.transaction()), std::move(ordered));
+    return changes.SetOrder(context.collection->id, BatchOf(token.transaction()), time_step, std::move(ordered));
   };
   if (!own.attempt().WithChanges(set_order)) {
     own.GiveUp(Aborted("two statements have the same document"));

@@ -19,6 +19,10 @@
 
 namespace terrane::proxy {
 
+inline constexpr size_t kSyncsOfACommit = 3;
+// Of updates and deletes. The changed documents wait in the proxy, and their size is not known before.
+inline constexpr size_t kMostChangesInCommit = 256;
+
 // How many of the first statements should be committed together. 0: it is not possible, or not faster.
 size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> lane);
 
@@ -26,6 +30,7 @@ size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> 
 class CommitSize {
  public:
   std::span<Write* const> Of(std::span<Write* const> lane) const { return lane.first(std::min(lane.size(), most_)); }
+  size_t most() const { return most_; }
   void NoteCommit(size_t statements, bool has_passed) {
     most_ = has_passed ? std::max(most_, 2 * statements) : statements / 4;
   }

@@ -38,6 +38,8 @@ class OwnTransaction {
     Transaction::Options options{.id = place_.transaction(), .time = time};
     if (claims != Claims::kNowhere && attempt_ != nullptr) attempt_->PassOnClaims(&options);
     if (claims != Claims::kWhereLost) options.contested.reset();
+    // No commit checks such a document, so it must have been read in a snapshot that has all acknowledged writes.
+    options.skips_unchanged = is_fresh_ && call_.waivers().unchanged_locks;
     options.is_fresh = is_fresh_ || options.contested;  // that shard then chooses the time
     has_claims_ = !options.claims.empty();
     attempt_ = environment_.transactions->Unlisted(std::move(options));

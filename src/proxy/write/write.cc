@@ -12,7 +12,7 @@
 #include "document/update/update_request.h"
 #include "document/validate.h"
 #include "net/rpc/status.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/write/new_document.h"
 #include "proxy/write/statement_token.h"
 

@@ -32,7 +32,7 @@ absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrd
   };
   TERRANE_ASSIGN_OR_RETURN(std::string place, document::Metered(sort_key));
   if (page->has_first() && place >= page->sort_key()) return true;
-  page->mutable_first()->set_shard_key(std::string(search.match().place.shard_key));
+  page->mutable_first()->set_shard_key(std::string(search.stored_key()));
   page->mutable_first()->set_id(std::string(search.match().place.id));
   page->set_sort_key(std::move(place));
   return true;
@@ -51,7 +51,7 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   return found || sorted->done();
 }
 
-// The order in which a find would give the matches. Without parts: the key order.
+// The order in which a find would give the matches, if an index can give it. Without parts: the key order.
 absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const SearchRequest& request) {
   const SearchedRange& first = request.ranges[0];
   TERRANE_ASSIGN_OR_RETURN(const auto indexes, IndexesIn(core, *first.view, first.copy, request.index_changes));
@@ -59,6 +59,7 @@ absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const Searc
   search::Schema schema;
   TERRANE_RETURN_IF_ERROR(SetUsableIndexes(indexes.get(), request.hint, *request.options,
                                            document::CollationOf(request.query.filter), &schema));
+  if (schema.forced) return OrderOfHint(schema);
   std::vector<std::shared_ptr<const document::IndexKey>> keys;
   keys.reserve(schema.indexes.size());
   for (search::Index& index : schema.indexes) keys.push_back(std::move(index.key));
@@ -66,19 +67,33 @@ absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const Searc
   return pattern.ok() ? document::OrderOfBestIndex(request.query.filter, *pattern, keys) : document::SortOrder();
 }
 
-// Like FindFirstByIndex, for a request without a sort.
-absl::StatusOr<bool> FindFirstInPreferredOrder(const Core& core, const CallState& call, const SearchRequest& unsorted,
-                                               v1::ShardFindFirstResponse* page) {
-  TERRANE_ASSIGN_OR_RETURN(const document::SortOrder order, PreferredOrder(core, unsorted));
-  if (order.parts().empty()) return false;
+// The search for the first match of a request without a sort. Null: no index gives an order.
+absl::StatusOr<std::unique_ptr<ShardSearch>> OpenInOrderOfRead(const Core& core, const CallState& call,
+                                                               const SearchRequest& unsorted,
+                                                               document::SortOrder order) {
+  if (order.parts().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(order, PreferredOrder(core, unsorted));
+  }
+  if (order.parts().empty()) return nullptr;
   SearchRequest request = unsorted;
   request.query.sort = order;
   request.query.order = search::TotalOrder{order};
   request.query.prefers_order = true;
   request.query.limit = 1;
-  TERRANE_ASSIGN_OR_RETURN(const auto sorted, ShardSearch::Open(core, call, std::move(request)));
-  if (!sorted->has_order_of_index()) return false;
-  TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, {}, page));
+  request.after.reset();
+  TERRANE_ASSIGN_OR_RETURN(auto sorted, ShardSearch::Open(core, call, std::move(request)));
+  if (!sorted->has_order_of_index() && !sorted->plans().schema.forced) return nullptr;
+  return sorted;
+}
+
+// Like FindFirstByIndex, for a request without a sort.
+absl::StatusOr<bool> FindFirstInOrderOfRead(const Core& core, const CallState& call, const SearchRequest& unsorted,
+                                            const document::SortOrder& preferred, v1::ShardFindFirstResponse* page) {
+  TERRANE_ASSIGN_OR_RETURN(const auto sorted, OpenInOrderOfRead(core, call, unsorted, preferred));
+  if (sorted == nullptr) return false;
+  const document::SortOrder& order = sorted->plans().query.sort;
+  TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, order, page));
+  if (found) page->set_order(order.ToBson());
   sorted->ReportWork(page->mutable_work());
   return found || sorted->done();
 }
@@ -86,11 +101,11 @@ absl::StatusOr<bool> FindFirstInPreferredOrder(const Core& core, const CallState
 }  // namespace
 
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
-                            v1::ShardFindFirstResponse* page) {
+                            const document::SortOrder& preferred, v1::ShardFindFirstResponse* page) {
   const SearchedRanges ranges = request.ranges;
   const bool by_key = request.query.sort.parts().empty();
   if ((!by_key || request.options->in_index_order()) && !request.after) {
-    TERRANE_ASSIGN_OR_RETURN(const bool is_known, by_key ? FindFirstInPreferredOrder(core, call, request, page)
+    TERRANE_ASSIGN_OR_RETURN(const bool is_known, by_key ? FindFirstInOrderOfRead(core, call, request, preferred, page)
                                                          : FindFirstByIndex(core, call, request, page));
     if (is_known) {
       ReportAllDone(ranges, page);
@@ -110,6 +125,38 @@ absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchReque
     page->mutable_work()->set_matches(std::min<int64_t>(page->work().matches(), 1));
   }
   found ? ReportAllDone(ranges, page) : matches->ReportProgress(page);
+  return absl::OkStatus();
+}
+
+absl::Status ListMatches(const Core& core, const CallState& call, SearchRequest request,
+                         const document::SortOrder& preferred, int64_t most, v1::ShardFindFirstResponse* page) {
+  constexpr size_t kBytesOfList = 2 << 20;
+  TERRANE_ASSIGN_OR_RETURN(const auto sorted, OpenInOrderOfRead(core, call, request, preferred));
+  if (sorted == nullptr) {
+    ReportAllDone(request.ranges, page);
+    return absl::OkStatus();
+  }
+  const document::SortOrder& order = sorted->plans().query.sort;
+  page->set_order(order.ToBson());
+  request.query.limit = most;
+  TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core, call, std::move(request)));
+  for (size_t bytes = 0;;) {
+    TERRANE_ASSIGN_OR_RETURN(const bool found, matches->Next());
+    if (!found) break;
+    TERRANE_ASSIGN_OR_RETURN(const std::string_view document, matches->Document());
+    if (document.empty()) continue;
+    const auto sort_key = [&]() -> absl::StatusOr<std::string> {
+      return document::SortKeyOf(matches->plans().query.filter, order, document);
+    };
+    v1::ListedMatch& listed = *page->add_listed();
+    TERRANE_ASSIGN_OR_RETURN(*listed.mutable_sort_key(), document::Metered(sort_key));
+    listed.mutable_shard_key()->assign(matches->stored_key());
+    listed.mutable_id()->assign(matches->match().place.id);
+    bytes += listed.ByteSizeLong();
+    if (page->listed_size() >= most || bytes >= kBytesOfList) matches->EndPage();
+  }
+  matches->ReportWork(page->mutable_work());
+  matches->ReportProgress(page);
   return absl::OkStatus();
 }
 

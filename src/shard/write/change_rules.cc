@@ -1,4 +1,4 @@
-// The rules for a change that reach beyond its chunk: one `_id` on a shard, global indexes, and one document from equal upserts.
+// The rules for a change that reach beyond its document: one `_id` on a shard, unique and global indexes, and one document from equal upserts.
 #include <algorithm>
 
 #include "net/rpc/transaction_errors.h"
@@ -42,6 +42,31 @@ absl::StatusOr<bool> ChangeRun::CheckNewId(Target* target, v1::Change* change, D
     target->error = DuplicateId(change->document());
   }
   return true;
+}
+
+absl::StatusOr<bool> ChangeRun::MeetsUniqueValue(const storage::ReadView& view, std::string_view old,
+                                                 std::string_view document, Drafting* drafting) const {
+  if (drafting->schema == nullptr || !drafting->schema->ChecksUnique()) return false;
+  const DocumentVersions versions(old, document);
+  for (const CopyIndex& index : drafting->schema->indexes) {
+    if (!index.ChecksUnique() || index.Keeps(versions)) continue;
+    const auto values_of = [&index](std::string_view bson) {
+      return index.key->EntriesOf(bson).value_or(document::IndexKey::Entries()).values;
+    };
+    const std::vector<std::string> had = values_of(old);
+    for (const std::string& values : values_of(document)) {
+      if (std::ranges::binary_search(had, values)) continue;
+      if (!drafting->unique_values.emplace(index.id(), values).second) return true;
+      const auto entry = view.IndexEntries(copy(), index.prefix(), RangeOfKey(values));
+      for (; entry->Valid(); entry->Next()) {
+        const ChangeDraft::Version* const holder = drafting->draft.Find({entry->shard_key(), entry->id()});
+        if (holder == nullptr || (holder->document && std::ranges::binary_search(values_of(*holder->document), values)))
+          return true;
+      }
+      TERRANE_RETURN_IF_ERROR(entry->status());
+    }
+  }
+  return false;
 }
 
 void ChangeRun::CheckOtherChunks(Target* target, const v1::Change& change, std::optional<std::string_view> old,

@@ -38,7 +38,9 @@ bool MayFind(const Target& search, std::string_view shard_key, std::optional<std
 }
 
 // For the proxy, which collects the writes of a transaction. An upsert may leave its key before it has a document there.
-void AddStep(bool had_document, v1::Change* change) {
+// The delete of a changed shard key says what the insert needs to stand for the whole update.
+void AddStep(std::optional<std::string_view> old, bool tells_key_change, v1::Change* change) {
+  const bool had_document = old.has_value();
   if (change->deleted() ? !had_document : change->document().empty()) return;
   v1::WriteStep& step = *change->add_steps();
   step.set_kind(change->deleted()    ? v1::ChangeNote::DELETE
@@ -46,6 +48,29 @@ void AddStep(bool had_document, v1::Change* change) {
                 : change->replaced() ? v1::ChangeNote::REPLACE
                                      : v1::ChangeNote::UPDATE);
   if (step.kind() == v1::ChangeNote::UPDATE) step.mutable_paths()->swap(*change->mutable_paths());
+  if (!old || !change->deleted() || change->document().empty() || !tells_key_change) return;
+  step.set_part_of(change->replaced() ? v1::ChangeNote::REPLACE : v1::ChangeNote::UPDATE);
+  if (!change->replaced()) step.mutable_paths()->swap(*change->mutable_paths());
+  step.mutable_before()->assign(*old);
+}
+
+// MongoDB writes these also if the document stays as it is. So programs can use them to lock it.
+bool AlwaysWrites(const v1::WriteStatement& statement) {
+  if (statement.kind() == v1::WriteStatement::REPLACE) {
+    const auto first = document::Fields(statement.update()).begin();
+    return first != std::default_sentinel && first->name != "_id";
+  }
+  const std::optional<document::ValueView> pushes = document::FindDirect(statement.update(), "$push");
+  if (!pushes || pushes->type() != document::Type::kDocument) return false;
+  for (const document::Field& push : document::Fields(pushes->AsDocument())) {
+    if (push.value.type() != document::Type::kDocument) continue;
+    const std::optional<document::ValueView> each = document::FindDirect(push.value.AsDocument(), "$each");
+    if (!each || each->type() != document::Type::kArray) continue;
+    if (document::FindDirect(push.value.AsDocument(), "$sort") ||
+        document::Fields(each->AsDocument()).begin() != std::default_sentinel)
+      return true;
+  }
+  return false;
 }
 
 absl::Status CheckKind(const v1::RetryRecord& record, const v1::WriteStatement& statement) {
@@ -74,7 +99,9 @@ void Target::ClearResult() {
 void Target::Repeat(v1::RetryRecord record) {
   is_repeated = true;
   error = CheckKind(record, *statement);
-  if (!error.ok()) return;
+  // Another page of a change of all matches counts it.
+  const bool is_of_many = statement->scope() == v1::WriteStatement::ALL || statement->of_many();
+  if (!error.ok() || (is_of_many && (record.carried() || record.follows() != follows))) return;
   counts.set_matched(record.matched());
   counts.set_modified(record.modified());
   counts.set_deleted(record.deleted());
@@ -128,7 +155,6 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
       co_return is_page || std::ranges::any_of(targets, &Target::is_repeated) ? absl::OkStatus() : CheckOpen();
     }
 
-    const bool has_own_times = core_.proposer->Knows(kVersion02Level);
     const bool has_several = proposal->entries[0].write().changes_size() > 1;
     const std::vector<ProposeResult> results = co_await Callback<std::vector<ProposeResult>>([&](auto then) {
       // The others may want another durability.
@@ -139,10 +165,10 @@ Task<> ChangeRun::Change(std::span<Target> targets) {
     absl::StatusOr<Turn> of_others = first.ok() ? Turn::kShared : Turn::kAlone;
     if (!first.ok() && !BlamesDocument(first)) of_others = first;
     // Each write that shares the entry has added one change to it.
-    uint64_t time = entry_time_ - (has_own_times && first.ok() ? sharing.size() : 0);
+    uint64_t time = entry_times_.last() - std::min<uint64_t>(sharing.size() * entry_times_.step, entry_times_.span);
     for (Target& target : targets) target.time = target.entry ? time : 0;
     for (const WaitingGroups::Waiter& other : sharing) {
-      other.target->time = std::min(++time, entry_time_);
+      other.target->time = time = std::min(time + entry_times_.step, entry_times_.last());
       other.resume(of_others);
     }
     if (results.size() > 1 || !has_several || !BlamesDocument(first)) co_return TakeResults(targets, results);
@@ -191,7 +217,7 @@ absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, 
     if (&target != targets.data() && !IsInsert(target)) TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
     TERRANE_ASSIGN_OR_RETURN(target.is_done, Decide(view, &target, &drafting));
     if (!target.is_done) target.ClearResult();
-    if (!target.is_done || EndsWith(target)) break;
+    if (!target.is_done || EndsWith(target) || drafting.may_be_refused) break;
     drafting.has_taken = drafting.has_taken || !target.taken.empty();
   }
   if (drafting.locked != 0 && !targets[0].is_done) return rpc::LockedByOpenTransaction(drafting.locked);
@@ -282,6 +308,10 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
     if (target->choice != nullptr) drafting->misses.push_back(target);
     return true;
   }
+  // The later entries of the request would take effect all the same.
+  if (stores && old && target->statement->scope() == v1::WriteStatement::ALL && call_.statement == nullptr) {
+    TERRANE_ASSIGN_OR_RETURN(drafting->may_be_refused, MeetsUniqueValue(view, *old, change.document(), drafting));
+  }
   change.set_added(IsInsert(*target) && version == nullptr);
   if (!AddChange(target, std::move(change), old, drafting)) return false;
   // A unique index may still refuse the upsert. Then it searches again.
@@ -348,6 +378,7 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
   change.set_named(is_named);
   if (records && call_.statement != nullptr) {
     change.set_retry(NewRetry({}, target->counts));
+    if (old && change.document().empty() && !change.deleted()) change.set_replaced(AlwaysWrites(statement));
   } else if (records) {
     if (!record_head_.has_id()) {
       record_head_.mutable_id()->set_session(request_.session());
@@ -355,12 +386,13 @@ bool ChangeRun::AddChange(Target* target, v1::Change change, std::optional<std::
     }
     record_head_.mutable_id()->set_statement(statement.number());
     record_head_.set_checksum(statement.checksum());
+    record_head_.set_follows(target->follows);
     record_head_.set_of_one(statement.scope() != v1::WriteStatement::ALL && !statement.of_many() &&
                             core_.proposer->Knows(kVersion03Level));
     record_head_.SerializeToString(change.mutable_retry());
     target->counts.AppendToString(change.mutable_retry());
   }
-  if (call_.statement != nullptr) AddStep(old.has_value(), &change);
+  if (call_.statement != nullptr) AddStep(old, core_.proposer->Knows(kVersion03Level), &change);
   target->changes_key = change.deleted() && !change.document().empty();
   target->entry = drafting->draft.Add(std::move(change), old);
   return target->entry.has_value();

@@ -31,6 +31,7 @@ struct Target {
   const Modification* modification = nullptr;  // null for an insert
   DocumentPlace place;
   const Choice* choice = nullptr;
+  uint64_t follows = 0;  // as in v1::ListedMatch
   bool may_have_record = true;
   bool may_exist = true;
   bool is_settled = false;  // its result is known without the document
@@ -90,6 +91,8 @@ class ChangeRun : public WriteOperation {
     std::optional<IdHolders> holders{};           // from the first new `_id` on
     std::set<std::string_view> new_ids{};
     bool has_met_id = false;
+    std::set<std::pair<uint32_t, std::string>> unique_values{};  // that a change of all matches has taken, by index
+    bool may_be_refused = false;                                 // its last change, for a duplicate
   };
 
   // Empty: the write joins no group.
@@ -106,6 +109,9 @@ class ChangeRun : public WriteOperation {
   absl::StatusOr<bool> CheckNewId(Target* target, terrane::v1::Change* change, Drafting* drafting) const;
   void CheckOtherChunks(Target* target, const terrane::v1::Change& change, std::optional<std::string_view> old,
                         const Drafting& drafting) const;
+  // Whether another document seems to have a unique value that this one takes. Only the applier knows.
+  absl::StatusOr<bool> MeetsUniqueValue(const storage::ReadView& view, std::string_view old, std::string_view document,
+                                        Drafting* drafting) const;
   bool MayBringNewId(const Target& target) const;
   bool AddChange(Target* target, terrane::v1::Change change, std::optional<std::string_view> old,
                  Drafting* drafting) const;

@@ -4,6 +4,9 @@
 // changes. The next page continues at the resume key, never from the start (trap T21). Documents that have a retry record
 // of this statement are not changed again; their counts come from the record.
 //
+// If a document has left the page's keys since the statement began, the page names its new key. The proxy changes it there,
+// unless it has a retry record by then.
+//
 // A page is answered when it is committed. So the next one searches while this one is applied.
 #include <algorithm>
 #include <map>
@@ -13,10 +16,9 @@
 #include "cluster/routing/statement_keys.h"
 #include "common/base/status.h"
 #include "net/rpc/part_status.h"
-#include "net/rpc/transaction_errors.h"
 #include "shard/read/shard_search.h"
 #include "shard/retry_records.h"
-#include "shard/write/change_run.h"
+#include "shard/write/many_run.h"
 #include "shard/write/request_parts.h"
 #include "shard/write/write_path.h"
 
@@ -35,12 +37,6 @@ absl::StatusOr<std::optional<Key>> KeyOfResume(std::string_view resume) {
   return Key(key.shard_key, key.id);
 }
 
-void AddCounts(const v1::RetryRecord& counts, v1::RetryRecord* sum) {
-  sum->set_matched(sum->matched() + counts.matched());
-  sum->set_modified(sum->modified() + counts.modified());
-  sum->set_deleted(sum->deleted() + counts.deleted());
-}
-
 // What a page has found in one of its ranges.
 struct PageOfRange {
   v1::Route route;
@@ -50,58 +46,51 @@ struct PageOfRange {
   std::vector<Key> matches;
 };
 
-class RangeChange : public ChangeRun {
+class RangeChange : public ManyRun {
  public:
   RangeChange(const Core* core, WaitingGroups* groups, CallState call, const v1::ShardWriteRequest* request,
               const PageOfRange* page, std::string early_name)
-      : ChangeRun(core, groups, std::move(call), request, &page->route), page_(*page) {
+      : ManyRun(core, groups, std::move(call), request, &page->route), page_(*page) {
     early_name_ = std::move(early_name);
   }
 
   Task<> Run() {
     absl::Status status = Prepare();
-    if (status.ok()) status = co_await Change(targets_);
-    if (status.ok() && !targets_.empty() && !HasSucceeded(targets_[0])) status = targets_[0].error;
+    if (status.ok()) status = co_await ChangeTargets();
     co_return co_await Finished(std::move(status));
   }
 
   // After Run has succeeded. If a document has failed or must wait, the next page begins with it.
   void Report(v1::WriteResult* result, v1::RangeProgress* progress, v1::ShardWriteResponse* response) const {
-    v1::RetryRecord* const sum = result->mutable_counts();
-    response->set_write_time(std::max(response->write_time(), entry_time_));
-    const auto done = static_cast<size_t>(std::ranges::find_if_not(targets_, HasSucceeded) - targets_.begin());
+    const size_t done = ReportTargets(result, progress, response).size();
     const std::optional<Key> end = done < targets_.size() ? page_.matches[done - 1] : page_.last;
-    for (const Target& target : std::span(targets_).first(done)) {
-      if (target.error.ok()) {
-        AddCounts(target.counts, sum);
-        result->mutable_taken()->Add(target.taken.begin(), target.taken.end());
-        continue;
-      }
-      v1::DocumentId& deferred = *progress->add_deferred();
-      deferred.mutable_shard_key()->assign(target.place.first);
-      deferred.mutable_id()->assign(target.place.second);
-    }
     for (const auto& [key, counts] : recorded_) {
-      if (!end || key <= *end) AddCounts(counts, sum);
+      if (!end || key <= *end) AddCounts(counts, result->mutable_counts());
     }
+    if (MayHaveKeyChanges()) ReportDepartures(end, result);
     progress->set_done(!end);
     if (end) progress->set_resume(EncodeResume(end->first, end->second));
   }
 
  private:
-  static bool HasSucceeded(const Target& target) {
-    return target.is_done && (target.error.ok() || rpc::AsksForTransaction(target.error));
-  }
-  const v1::WriteStatement& statement() const { return request_.statements(0); }
   absl::Status CheckOwned() const override { return CheckRange(core_, route_, page_.keys, true); }
 
   absl::Status Prepare() {
-    if (page_.matches.empty()) return absl::OkStatus();
-    TERRANE_ASSIGN_OR_RETURN(modification_, Modification::Parse(core_, call_, route_, statement()));
-    for (const Key& key : page_.matches)
-      targets_.push_back(
-          {.statement = &statement(), .modification = &modification_, .place = key, .may_have_record = false});
+    for (const Key& key : page_.matches) TERRANE_RETURN_IF_ERROR(AddTarget({.place = key, .may_have_record = false}));
     return absl::OkStatus();
+  }
+
+  void ReportDepartures(const std::optional<Key>& end, v1::WriteResult* result) const {
+    std::optional<DocumentPlace> until = end;
+    if (!end && page_.keys.max) until.emplace(*page_.keys.max, "");
+    const DocumentPlace after = page_.after ? DocumentPlace(*page_.after) : DocumentPlace(page_.keys.min, "");
+    for (const KeyChange& change : key_changes().Departures(collection(), statement().search().began(), after, until)) {
+      const Key key(change.from, change.id);
+      const auto match = std::ranges::lower_bound(page_.matches, key);
+      const bool is_met = match != page_.matches.end() && *match == key &&
+                          !HasMissed(targets_[static_cast<size_t>(match - page_.matches.begin())]);
+      if (!is_met && !recorded_.contains(key)) AddFollowed(change, /*follows=*/0, result);
+    }
   }
 
   // Finds the statement's retry records in the page, including those of deleted documents.
@@ -148,8 +137,6 @@ class RangeChange : public ChangeRun {
   }
 
   const PageOfRange& page_;
-  Modification modification_;
-  std::vector<Target> targets_;  // by match
   std::map<Key, v1::RetryRecord> recorded_;
 };
 
@@ -237,6 +224,7 @@ class PageSearch : public WriteOperation {
     wanted.query.limit = kPageDocuments;
     wanted.query.page_bytes = kPageBytes;
     wanted.options = &statement_.search();
+    wanted.uses_former_keys = false;
     TERRANE_RETURN_IF_ERROR(wanted.Resume(statement_.progress().resume()));
     TERRANE_ASSIGN_OR_RETURN(wanted.ranges, ViewRanges());
     TERRANE_ASSIGN_OR_RETURN(const auto matches, ShardSearch::Open(core_, call_, std::move(wanted)));

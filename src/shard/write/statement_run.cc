@@ -112,6 +112,7 @@ class ChunkStatements : public ChangeRun {
     for (size_t i = 0; i < targets_.size(); ++i) {
       Target& target = targets_[i];
       target.statement = &request_.statements(indexes_[i]);
+      target.follows = target.statement->follows();
       if (!Searches(*target.statement)) target.place = {target.statement->shard_key(), target.statement->id()};
       if (target.statement->kind() == v1::WriteStatement::INSERT) continue;
       absl::StatusOr<Modification> parsed = Modification::Parse(core_, call_, route_, *target.statement);
@@ -231,7 +232,7 @@ class ChunkStatements : public ChangeRun {
     wanted.in_pages = statement.has_progress();
     v1::ShardFindFirstResponse page;
     if (resumes && !statement.progress().resume().empty()) TERRANE_RETURN_IF_ERROR(Resume(target, &wanted, &page));
-    if (!page.done()) TERRANE_RETURN_IF_ERROR(FindFirstMatch(core_, call_, std::move(wanted), &page));
+    if (!page.done()) TERRANE_RETURN_IF_ERROR(FindFirstMatch(core_, call_, std::move(wanted), /*preferred=*/{}, &page));
     AddSearchWork(page.work(), work_ ? &*work_ : &work_.emplace());
     return page;
   }
@@ -267,7 +268,7 @@ class ChunkStatements : public ChangeRun {
   }
 
   absl::Status Choose(const v1::ShardFindFirstResponse& page, Target* target, Choice* choice) const {
-    *choice = {page.first().shard_key(), page.first().id(), page.sort_key(), std::nullopt};
+    *choice = {page.first().shard_key(), page.first().id(), page.order().empty() ? page.sort_key() : "", std::nullopt};
     if (!page.has_first() && Upserts(*target)) {
       const Modification& modification = *target->modification;
       std::optional<std::string_view> key;

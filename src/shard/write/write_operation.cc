@@ -142,7 +142,7 @@ void WriteOperation::Propose(Term term, std::vector<v1::ShardEntry> entries,
       };
     }
     core_.proposer->Propose(term, std::move(entries[i]), std::move(done), std::move(early), validator_epoch_,
-                            &entry_time_);
+                            &entry_times_);
   }
 }
 

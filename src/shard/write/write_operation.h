@@ -110,8 +110,8 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   const terrane::v1::Route& route_;
   const ValidatorChanges::Epoch validator_epoch_ = core_.proposer->ValidatorEpoch();
   Latches::Hold hold_;
-  std::string early_name_;   // for EarlyWrites::Begin
-  uint64_t entry_time_ = 0;  // of the last change that it has proposed
+  std::string early_name_;  // for EarlyWrites::Begin
+  EntryTimes entry_times_;  // of the last entry that it has proposed
 
  private:
   void Answer(absl::Status status) { std::exchange(done_, nullptr)(std::move(status)); }

@@ -54,9 +54,11 @@ void WritePath::Write(CallState call, const v1::ShardWriteRequest* request, v1::
                       DoneCallback done) {
   if (absl::Status bad = CheckWrite(*core_, call, *request); !bad.ok()) return done(std::move(bad));
   core_->counts->writes.fetch_add(1, std::memory_order_relaxed);
-  const bool is_page = request->statements(0).scope() == v1::WriteStatement::ALL;
-  WhenEnded(is_page ? RunPage(std::move(call), *request, response) : RunStatements(std::move(call), *request, response),
-            std::move(done));
+  const v1::WriteStatement& first = request->statements(0);
+  const auto run = first.scope() != v1::WriteStatement::ALL ? &WritePath::RunStatements
+                   : first.listed().empty()                 ? &WritePath::RunPage
+                                                            : &WritePath::RunListed;
+  WhenEnded((this->*run)(std::move(call), *request, response), std::move(done));
 }
 
 }  // namespace terrane::shard

@@ -50,6 +50,9 @@ class WritePath {
   // page_run.cc
   Task<> RunPage(CallState call, const terrane::v1::ShardWriteRequest& request,
                  terrane::v1::ShardWriteResponse* response);
+  // listed_run.cc
+  Task<> RunListed(CallState call, const terrane::v1::ShardWriteRequest& request,
+                   terrane::v1::ShardWriteResponse* response);
 
   const Core* const core_;
   WaitingGroups groups_;

@@ -1,0 +1,98 @@
+#include "shard/state/key_changes.h"
+
+#include <algorithm>
+#include <iterator>
+#include <utility>
+
+namespace terrane::shard {
+namespace {
+
+size_t BytesOfKeyChange(const KeyChange& change) {
+  constexpr size_t kBytesOfEvents = 200;
+  return sizeof(change) + kBytesOfEvents + change.from.size() + change.to.size() + change.id.size();
+}
+
+}  // namespace
+
+void KeyChanges::Add(KeyChange change) {
+  const MutexLock lock(mutex_);
+  // A replica may apply an entry again after it has installed a checkpoint.
+  if (departures_.contains({change.collection, change.from, change.id, change.time})) return;
+  const KeyChange& added = changes_.emplace_back(std::move(change));
+  departures_.try_emplace({added.collection, added.from, added.id, added.time}, &added);
+  arrivals_.try_emplace({added.collection, added.to, added.id, added.time}, &added);
+  last_applied_ = std::max(last_applied_.load(), added.applied);
+  for (bytes_ += BytesOfKeyChange(added); bytes_ > most_bytes_;) ForgetOldest();
+}
+
+void KeyChanges::ForgetOldest() {
+  const KeyChange& oldest = changes_.front();
+  departures_.erase({oldest.collection, oldest.from, oldest.id, oldest.time});
+  arrivals_.erase({oldest.collection, oldest.to, oldest.id, oldest.time});
+  bytes_ -= BytesOfKeyChange(oldest);
+  changes_.pop_front();
+}
+
+const KeyChange* KeyChanges::First(const Events& events, CollectionId collection, DocumentPlace place, uint64_t after,
+                                   uint64_t before) {
+  const auto next = events.upper_bound({collection, place.first, place.second, after});
+  return next != events.end() && next->first < Event(collection, place.first, place.second, before) ? next->second
+                                                                                                    : nullptr;
+}
+
+const KeyChange* KeyChanges::Last(const Events& events, CollectionId collection, DocumentPlace place, uint64_t after,
+                                  uint64_t before) {
+  const auto next = events.lower_bound({collection, place.first, place.second, before});
+  if (next == events.begin()) return nullptr;
+  const auto& [event, change] = *std::prev(next);
+  return event > Event(collection, place.first, place.second, after) ? change : nullptr;
+}
+
+bool KeyChanges::HasAny(CollectionId collection) const {
+  const MutexLock lock(mutex_);
+  const auto first = departures_.lower_bound({collection, "", "", 0});
+  return first != departures_.end() && first->second->collection == collection;
+}
+
+std::vector<KeyChange> KeyChanges::Departures(CollectionId collection, uint64_t time, DocumentPlace after,
+                                              std::optional<DocumentPlace> until, size_t most) const {
+  std::vector<KeyChange> found;
+  const MutexLock lock(mutex_);
+  for (auto next = departures_.upper_bound({collection, after.first, after.second, UINT64_MAX});
+       next != departures_.end() && found.size() < most; ++next) {
+    const KeyChange& change = *next->second;
+    if (change.collection != collection || (until && change.place() > *until)) break;
+    if (change.applied > time) found.push_back(change);
+  }
+  return found;
+}
+
+std::optional<KeyChange> KeyChanges::LastDeparture(CollectionId collection, DocumentPlace place) const {
+  const MutexLock lock(mutex_);
+  const KeyChange* const last = Last(departures_, collection, place, 0);
+  return last == nullptr ? std::nullopt : std::optional(*last);
+}
+
+std::string KeyChanges::KeyAt(CollectionId collection, DocumentPlace place, uint64_t time) const {
+  const MutexLock lock(mutex_);
+  for (uint64_t before = UINT64_MAX;
+       const KeyChange* const arrival = Last(arrivals_, collection, place, time, before);) {
+    place = arrival->place();
+    before = arrival->time;
+  }
+  return std::string(place.first);
+}
+
+std::vector<std::string> KeyChanges::KeysAfter(CollectionId collection, DocumentPlace place, uint64_t time) const {
+  std::vector<std::string> keys;
+  const MutexLock lock(mutex_);
+  const KeyChange* departure = First(departures_, collection, place, time);
+  // Then the document that has left was elsewhere at that time.
+  if (departure != nullptr && First(arrivals_, collection, place, time, departure->time) != nullptr) return keys;
+  for (; departure != nullptr;
+       departure = First(departures_, collection, {departure->to, place.second}, departure->time))
+    keys.push_back(departure->to);
+  return keys;
+}
+
+}  // namespace terrane::shard
