@@ -7,7 +7,7 @@ from typing import Any
 import bson
 from pymongo import DeleteOne, UpdateOne
 
-from ordered_inserts import hashed, ids_in, numbered
+from ordered_inserts import commits_among, hashed, ids_in, numbered
 from site_of_test import Cluster, Site, wait_until
 
 COUNT = 60
@@ -48,7 +48,7 @@ def give_the_results_of_single_ones(site: Site) -> None:
         expected = [(number, "update") for number in range(10, COUNT)] + [(number, "delete") for number in range(0, COUNT, 5)]
         events = [next(stream) for _ in expected]
     assert [(event["documentKey"]["_id"], event["operationType"]) for event in events] == expected
-    assert len({event["clusterTime"] for event in events}) == 2, "the changes have not committed together"
+    assert commits_among([event["clusterTime"] for event in events]) <= 2, "the changes have not committed together"
 
     # Missing documents, and the same ones twice.
     done = orders.bulk_write([_change(number % COUNT, {"$inc": {"twice": 1}}) for number in range(2 * COUNT)])

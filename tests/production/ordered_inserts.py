@@ -26,6 +26,11 @@ def ids_in(collection: Any) -> list[int]:
     return sorted(one["_id"] for one in collection.find())
 
 
+def commits_among(times: list[Any]) -> int:
+    """With two shards, the times of a bulk that commits together are two apart."""
+    return 1 + sum(bson.Timestamp(a.time, a.inc + 2) != b for a, b in itertools.pairwise(times))
+
+
 def stop_at_the_first_error(site: Site) -> None:
     cluster = Cluster(site, secured=False)
     orders = hashed(cluster, "orders", "--validator", '{"email": {"$type": "string"}}')
@@ -65,14 +70,14 @@ def have_their_events_in_order(site: Site) -> None:
         token = stream.resume_token
     orders.insert_many(one | {"pad": "." * 10_000} for one in numbered(range(40)))
     orders.insert_many(numbered(range(40, 3000)))
-    times = set()
+    times = []
     for number in range(45):  # each event comes from another stream, and the shards' pages end within the commit
         with orders.watch(resume_after=token, batch_size=1) as stream:
             event: dict[str, Any] = wait_until(stream.try_next, "the next event")
         assert event["documentKey"]["_id"] == number and event["_id"]["_data"] > token["_data"]
         token = event["_id"]
-        times.add(event["clusterTime"])
-    assert len(times) == 2, "the inserts have not committed together"
+        times.append(event["clusterTime"])
+    assert commits_among(times) <= 2, "the inserts have not committed together"
     with orders.watch(resume_after=token) as stream:
         assert [next(stream)["documentKey"]["_id"] for _ in range(45, 3000)] == list(range(45, 3000))
 

@@ -90,9 +90,8 @@ def give_each_plain_write_its_own_time(site: Site) -> None:
         times = [time for _, time in sorted(pool.map(count, range(200)))]
     events = _take(stream, 240)
     assert [event["clusterTime"] for event in events[40:]] == times and all(a < b for a, b in itertools.pairwise(times))
-    # Two shards may use the same time.
     inserts = [event["clusterTime"] for event in events[:40]]
-    assert inserts == sorted(inserts) and max(map(inserts.count, inserts)) <= 2
+    assert inserts == sorted(inserts)
     later = [event for event in events[:40] if event["clusterTime"] >= inserts[30]]
     assert _take(orders.watch(start_at_operation_time=inserts[30]), len(later)) == later
 

@@ -123,14 +123,17 @@ def stream_deletes_before_it_inserts_under_a_new_key(site: Site) -> None:
     with client.start_session() as session:
         session.with_transaction(lambda _: move_all("yav", session))
     copy = set(range(12))
-    for _ in range(48):  # each event comes from another stream, and the shards' pages end within the transaction
+    kinds: list[str] = []
+    while len(kinds) - kinds.count("delete") < 24:  # each event comes from another stream, and the shards' pages end within the transaction
         with users.watch(resume_after={"_data": token["_data"] + "00"}, batch_size=1) as stream:
             event: dict[str, Any] = wait_until(stream.try_next, "the next event")
         number = event["documentKey"]["_id"]
-        assert (number in copy) == (event["operationType"] == "delete") and event["_id"]["_data"] > token["_data"]
-        copy ^= {number}
+        kinds.append(event["operationType"])  # within a shard, it is an update
+        assert (number in copy) == (kinds[-1] != "insert") and event["_id"]["_data"] > token["_data"]
+        if kinds[-1] != "update":
+            copy ^= {number}
         token = event["_id"]
-    assert len(copy) == 12
+    assert len(copy) == 12 and kinds.count("delete") >= 8 and "update" in kinds
 
 
 def refuses_harmful_mistakes(site: Site) -> None:

@@ -369,6 +369,7 @@ v1::ShardChangesRequest RequestForShard(const ChangeRound& round, const std::str
     request.set_skip(round.from.number);
   }
   request.set_each_write(round.each_write);
+  request.set_joins_key_changes(round.joins_key_changes);
   request.set_look_up(round.look_up != nullptr);
   request.set_expanded(round.expanded);
   request.set_until(round.until);

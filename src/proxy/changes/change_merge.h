@@ -27,6 +27,7 @@ struct ChangeRound {
   bool full_document = false;
   bool only_with_images = false;
   bool each_write = false;
+  bool joins_key_changes = false;
   // Set: events of updates have the present document. It is called for those whose shard no longer has it, with the name of
   // the collection and the document's key. Empty: there is none.
   std::function<absl::StatusOr<std::string>(const std::string&, std::string_view)> look_up;

@@ -14,7 +14,7 @@
 #include "proxy/changes/change_merge.h"
 #include "proxy/changes/event_fragments.h"
 #include "proxy/document_handlers.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/route/shard_links.h"
 #include "terrane/v1/changes.stubs.h"
 
@@ -60,6 +60,7 @@ absl::StatusOr<ChangeRound> RoundOf(const v1::ReadChangesRequest& request) {
   round.only_with_images = request.full_document() && request.only_with_images();
   round.pre_images = request.pre_images();
   round.expanded = request.expanded();
+  round.joins_key_changes = request.joins_key_changes();
   round.without_internal = request.without_internal();
   round.limit = request.limit();
   round.from.time = request.start_time();
@@ -188,9 +189,10 @@ class ChangeStreams::Reading : public std::enable_shared_from_this<Reading> {
       round_->from = {news.time + 1, "", 0};
       return Stay();
     }
-    if (!parts_.hybrid->ObserveForeign(round_->from.time)) return Stay();  // the stream begins in the future
     // A shard need not log anything to close the time of its own change.
     const bool is_told = news.time >= round_->from.time && parts_.hybrid->ObserveForeign(news.time);
+    parts_.hybrid->ObserveClient(round_->from.time);
+    if (round_->from.time > parts_.hybrid->Latest() + 1) return Stay();  // the stream begins in the future
     round_->until = is_told ? news.time : parts_.hybrid->Next();
     return ReadPage();
   }

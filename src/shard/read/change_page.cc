@@ -72,7 +72,7 @@ class ChangePage {
 
   absl::Status AddChange(const Logged& logged) {
     const v1::Change& change = logged.change;
-    const uint64_t time = TimesOf(logged.entry).OfChange(static_cast<size_t>(logged.index));
+    const uint64_t time = TimesOf(logged.entry).OfChange(static_cast<size_t>(logged.index), change);
     // Commits that other shards have decided can have the time of another change.
     FirstChanges::Place place(time, "", numbers_[time]++);
     if (!std::ranges::binary_search(request_.collections(), logged.collection()) ||
@@ -106,12 +106,12 @@ class ChangePage {
     std::get<2>(place) = steps[0].place();
     if (!first_.IsBeforePage(place) && !first_.Wants(place, false)) return absl::OkStatus();
     absl::Status status;
-    TERRANE_RETURN_IF_ERROR(
-        VisitSteps(logged.note(), logged.change.document(), [&](const NotedWrite& write, uint32_t at) {
-          std::get<2>(place) = at;
-          if (first_.Wants(place, false)) status = AddWrite(logged, write, place, false);
-          return status.ok() && !first_.IsBeforePage(place);
-        }));
+    const auto add = [&](const NotedWrite& write, uint32_t at) {
+      std::get<2>(place) = at;
+      if (first_.Wants(place, false)) status = AddWrite(logged, write, place, false);
+      return status.ok() && !first_.IsBeforePage(place);
+    };
+    TERRANE_RETURN_IF_ERROR(VisitSteps(logged.note(), logged.change.document(), request_.joins_key_changes(), add));
     return status;
   }
 
@@ -187,7 +187,7 @@ absl::Status ReadChangePage(const storage::ReadView& view, const v1::ShardChange
   std::set<uint64_t> late_positions;
   for (const v1::LateResolves::Late& one : late.entries()) {
     late_positions.insert(one.position());
-    if (is_asked({one.commit_time()})) waiting.Add(one.commit_time(), one.position());
+    if (is_asked({one.commit_time(), one.longest_delay()})) waiting.Add(one.commit_time(), one.position());
   }
   for (v1::OplogEntry entry; cursor->Valid() && !changes.ended(); cursor->Next()) {
     TERRANE_RETURN_IF_ERROR(ParseOplogEntry(cursor->entry(), cursor->position(), &entry));

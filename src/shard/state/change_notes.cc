@@ -83,7 +83,7 @@ void DescribeWrite(const NotedWrite& write, const v1::ChangeNote& note, const v1
   if (request.pre_images()) out->set_before(std::string(write.before));
 }
 
-absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document,
+absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document, bool joins_key_changes,
                         absl::FunctionRef<bool(const NotedWrite&, uint32_t)> visit) {
   std::string patched;  // `document` may refer to it
   for (int i = note.steps_size() - 1; i >= 0; --i) {
@@ -95,11 +95,14 @@ absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document,
       if (!made) return Internal("a step of a transaction does not fit the next one");
       before = *made;
     }
+    const bool is_joined = joins_key_changes && step.part_of() != v1::ChangeNote::NOTHING;
+    NotedWrite write{step.kind(), document, before, "", document.empty() ? before : document};
+    if (is_joined) write = {step.part_of(), document, step.before(), "", step.before()};
+    if (write.kind == v1::ChangeNote::UPDATE) write.paths = step.paths();
     // A shard that had not taken over the feature level yet has told no paths.
-    const bool lacks_paths = step.kind() == v1::ChangeNote::UPDATE && step.paths().empty();
-    const NotedWrite write{lacks_paths ? v1::ChangeNote::REPLACE : step.kind(), document,
-                           note.has_pre_images() ? before : "", step.paths(), document.empty() ? before : document};
-    if (!visit(write, step.place())) break;
+    if (write.kind == v1::ChangeNote::UPDATE && write.paths.empty()) write.kind = v1::ChangeNote::REPLACE;
+    if (!note.has_pre_images()) write.before = "";
+    if (!(is_joined && step.kind() == v1::ChangeNote::DELETE) && !visit(write, step.place())) break;
     if (made) {
       patched = *std::move(made);
       before = patched;

@@ -30,7 +30,8 @@ void DescribeWrite(const NotedWrite& write, const terrane::v1::ChangeNote& note,
                    const terrane::v1::ShardChangesRequest& request, terrane::v1::ShardChange* out);
 
 // Visits the steps of the note from the last one back, until `visit` returns false. `document` is that of the change.
-absl::Status VisitSteps(const terrane::v1::ChangeNote& note, std::string_view document,
+// `joins_key_changes`: as in ReadChangesRequest.
+absl::Status VisitSteps(const terrane::v1::ChangeNote& note, std::string_view document, bool joins_key_changes,
                         absl::FunctionRef<bool(const NotedWrite&, uint32_t place)> visit);
 
 }  // namespace terrane::shard

@@ -67,6 +67,7 @@ std::string SerializeWithChanges(v1::ShardEntry* entry, v1::OplogEntry* oplog) {
   };
   oplog->set_hybrid_time(entry->hybrid_time());
   oplog->set_later_times(entry->write().later_times());
+  oplog->set_time_step(entry->write().time_step());
   oplog->set_collection_id(entry->write().collection_id());
   oplog->set_copy_id(entry->write().copy_id());
   exchange();

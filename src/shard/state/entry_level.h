@@ -32,8 +32,8 @@ inline bool TellsWrites(const terrane::v1::WriteEntry& write) {
          });
 }
 
-inline bool NamesRevision(const terrane::v1::WriteEntry& write) {
-  return write.name_revision() != 0;
+inline bool IsWriteOfVersion03(const terrane::v1::WriteEntry& write) {
+  return write.name_revision() != 0 || write.time_step() != 0 || write.longest_delay() != 0;
 }
 
 inline bool HasSchemaOfVersion02(const terrane::v1::SetIndexes& schema) {
@@ -68,12 +68,12 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kReserveTime:
       return kTransactionsLevel;
     case Entry::kTransaction:
-      if (std::ranges::any_of(entry.transaction().parts(), NamesRevision)) return kVersion03Level;
+      if (std::ranges::any_of(entry.transaction().parts(), IsWriteOfVersion03)) return kVersion03Level;
       if (std::ranges::any_of(entry.transaction().parts(), TellsWrites)) return kVersion02Level;
       if (AreOrderedWrites(entry.transaction().parts())) return kOrderedInsertsLevel;
       return entry.transaction().has_prepared() ? kPrepareLevel : kTransactionsLevel;
     case Entry::kPrepare:
-      if (std::ranges::any_of(entry.prepare().parts(), NamesRevision)) return kVersion03Level;
+      if (std::ranges::any_of(entry.prepare().parts(), IsWriteOfVersion03)) return kVersion03Level;
       if (IsOneOfSeveralPieces(entry.prepare()) || std::ranges::any_of(entry.prepare().parts(), TellsWrites))
         return kVersion02Level;
       return AreOrderedWrites(entry.prepare().parts()) ? kOrderedInsertsLevel : kPrepareLevel;
@@ -90,7 +90,7 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
-      if (NamesRevision(entry.write())) return kVersion03Level;
+      if (IsWriteOfVersion03(entry.write())) return kVersion03Level;
       if (TellsWrites(entry.write())) return kVersion02Level;
       if (HasPatches(entry.write())) return kPatchesLevel;
       return entry.write().writer() != 0 ? kWriteGateLevel : kFirstFeatureLevel;

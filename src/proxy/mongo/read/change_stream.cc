@@ -68,6 +68,7 @@ absl::StatusOr<v1::ReadChangesRequest> RequestOfStream(const Command& command, s
   const std::string_view full = options.Text("fullDocument");
   request.set_each_write(command.FollowsMongoDb() &&
                          command.shared.proxy.routes->Get()->feature_level() >= kVersion02Level);
+  request.set_joins_key_changes(request.each_write());
   request.set_without_internal(command.FollowsMongoDb());
   const bool has_documents = full == "updateLookup" || full == "whenAvailable" || full == "required";
   request.set_look_up(request.each_write() && full == "updateLookup");
