@@ -26,7 +26,8 @@ absl::Status CheckOplogReaches(const storage::ReadView& view, uint64_t time) {
 }  // namespace
 
 EntryTimes TimesOf(const v1::OplogEntry& entry) {
-  return {entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time(), entry.later_times()};
+  if (entry.parts().empty()) return EntryTimes::OfWrite(entry.hybrid_time(), entry);
+  return EntryTimes::OfCommit(entry.commit_time() != 0 ? entry.commit_time() : entry.hybrid_time(), entry.parts());
 }
 
 absl::Status ParseOplogEntry(std::string_view bytes, Position position, v1::OplogEntry* entry) {

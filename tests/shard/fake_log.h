@@ -66,7 +66,7 @@ class FakeLog : public replication::ReplicatedLog {
     if (before_read_index) before_read_index();
     done(absl::OkStatus());
   }
-  bool HasLease() const override { return lease_; }
+  std::chrono::nanoseconds LeaseLeft() const override { return std::chrono::seconds(lease_ ? 1 : 0); }
   Position Applied() const override { return {}; }
   Position Committed() const override { return {}; }
   void CutLog(std::function<void(absl::Status)> done) override { done(absl::OkStatus()); }

@@ -7,7 +7,6 @@
 #include "shard/jobs/collection_drop.h"
 #include "shard/jobs/reshard_steps.h"
 #include "shard/jobs/retention.h"
-#include "shard/read/causal_read.h"
 #include "shard/read/change_page.h"
 #include "shard/server/statistics.h"
 #include "shard/transaction/doubts.h"
@@ -67,7 +66,7 @@ class PrepareTest : public IndexesTest {
   }
   // Returns the time of the lock.
   absl::StatusOr<uint64_t> Prepare(int64_t attempt, std::string_view json = R"({"_id": 1, "k": "a", "n": 1})",
-                                   uint64_t snapshot = 0, uint64_t batch = 0) {
+                                   uint64_t snapshot = 0, uint64_t batch = 0, uint32_t delay = 0) {
     v1::ShardPrepareRequest request;
     *request.mutable_route() = RouteTo();
     request.set_time(snapshot != 0 ? snapshot : Now());
@@ -83,6 +82,8 @@ class PrepareTest : public IndexesTest {
       v1::RetryRecord record;
       *record.mutable_id() = Id('c', attempt);
       record.set_inserted(1);
+      part.set_longest_delay(delay);
+      part.mutable_changes(0)->set_delay(delay);
       part.mutable_changes(0)->set_batch(batch);
       part.mutable_changes(0)->set_retry(record.SerializeAsString());
     }
@@ -198,16 +199,14 @@ TEST_F(PrepareTest, TheSearchOfAWriteWaitsForAPreparedDocumentThatMatches) {
   EXPECT_THAT(search(R"({"order": 7})"), ::testing::Each("1"));
 }
 
-TEST_F(PrepareTest, ACausalReadWaitsOnlyForAPreparedChangeOfItsResult) {
+TEST_F(PrepareTest, AReadWaitsOnlyForAPreparedChangeOfItsResult) {
   const uint64_t time = Prepare(1).value();
   const auto await = [this](std::string_view filter) {
     v1::ShardScanRequest scan;
     *scan.mutable_route() = RouteTo();
     scan.set_filter(Json(filter));
-    scan.mutable_read()->set_after_time(Now());
-    const auto done = std::make_shared<std::promise<absl::Status>>();
-    AwaitCauses(host_->core(), CausalRead::Of(scan), [done](const absl::Status& status) { done->set_value(status); });
-    return done->get_future().get();
+    v1::ShardScanResponse page;
+    return Read(&ReadPath::Scan, scan, &page);
   };
   EXPECT_EQ(rpc::ReasonOf(await(R"({"n": 1})")), Reason::DOCUMENT_LOCKED);
   EXPECT_EQ(rpc::ReasonOf(await(R"({"n": 0})")), Reason::DOCUMENT_LOCKED);
@@ -236,7 +235,7 @@ TEST_F(PrepareTest, KeepsWritersAwayUntilTheOutcomeAlsoAfterARestart) {
   Restart();
   const v1::ShardModifyRequest increment = ModifyOf("a", 1, R"({"$inc": {"n": 10}})");
   EXPECT_EQ(rpc::ReasonOf(Modify(increment).status()), Reason::DOCUMENT_LOCKED);
-  EXPECT_EQ(Get("a", 1), R"({"_id":1,"k":"a","n":0})");
+  EXPECT_EQ(Get("a", 1), MessageOf(rpc::DocumentLocked()));
   EXPECT_EQ(Insert(R"({"_id": 2, "k": "a"})"), absl::OkStatus());
   Resolve(1, prepared + 1);
   Resolve(1, prepared + 1);
@@ -408,6 +407,18 @@ TEST_F(PrepareTest, StreamsATransactionThatWasInDoubtForLongAtItsPlace) {
   EXPECT_THAT(Streamed(from, Now()), ::testing::ElementsAre(1, 2));
   EXPECT_THAT(Streamed(from, commit), ::testing::ElementsAre(1));
   EXPECT_THAT(Streamed(commit + 1, Now()), ::testing::ElementsAre(2));
+}
+
+TEST_F(PrepareTest, StreamsAStatementOfABulkAtItsOwnTime) {
+  constexpr uint32_t kDelay = 1000;
+  for (const int64_t id : {2, 4}) {
+    const uint64_t commit = Prepare(id, StrCat(R"({"k": "a", "_id": )", id, "}"), 0, /*batch=*/7, kDelay).value() + 1;
+    if (id == 4) Resolve(99, commit + HybridSpan(std::chrono::minutes(1)));  // so it was in doubt for long
+    Resolve(id, commit);
+    ASSERT_EQ(Insert(StrCat(R"({"k": "a", "_id": )", id + 1, "}")), absl::OkStatus());
+    EXPECT_THAT(Streamed(commit, commit + kDelay - 1), ::testing::IsEmpty());
+    EXPECT_THAT(Streamed(commit + kDelay, Now()), ::testing::ElementsAre(id, id + 1));
+  }
 }
 
 TEST_F(PrepareTest, AsksAndGivesUpByEitherClock) {

@@ -75,21 +75,11 @@ bool ChunkMap::IsReplaced(CollectionId id) const {
   return std::ranges::any_of(replacing_, [&](CollectionId other) { return FindCollection(other)->replaces == id; });
 }
 
-bool ChunkMap::IsInSpreadDatabase(CollectionId id) const {
-  const CollectionRoutes* const collection = spread_count_ > 0 ? FindCollection(id) : nullptr;
-  const Names* const names = collection != nullptr ? spread_.Find(BucketOf(collection->name)) : nullptr;
-  if (names == nullptr) return false;
-  const std::string_view prefix = std::string_view(collection->name).substr(0, collection->name.find('.') + 1);
-  const auto first = names->lower_bound(prefix);
-  return first != names->end() && first->first.starts_with(prefix);
-}
-
 void ChunkMap::Remove(CollectionId id) {
   const CollectionRoutes* const known = FindCollection(id);
   if (known == nullptr) return;
   if (FindCollection(known->name) == known) {
     names_[BucketOf(known->name)].erase(known->name);
-    if (known->spread) spread_count_ -= spread_[BucketOf(known->name)].erase(known->name);
   }
   replacing_.erase(id);
   collections_.Erase(id);
@@ -100,8 +90,6 @@ void ChunkMap::Put(CollectionRoutes collection, bool has_name) {
   const CollectionId id = collection.id;
   Remove(id);  // it may have got another name
   if (has_name) names_[BucketOf(collection.name)][collection.name] = id;
-  if (has_name && collection.spread && spread_[BucketOf(collection.name)].emplace(collection.name, id).second)
-    ++spread_count_;
   if (collection.replaces.value() != 0) replacing_.insert(id);
   collections_[id] = std::move(collection);
   ++collection_count_;

@@ -61,8 +61,6 @@ class ChunkMap {
   const CollectionRoutes* FindCollection(CollectionId id) const;
   // Whether another collection has taken the place and the name of this one.
   bool IsReplaced(CollectionId id) const;
-  // Whether the collection's database has a spread collection.
-  bool IsInSpreadDatabase(CollectionId id) const;
   // A replaced collection that can still be read; null: there is none.
   const CollectionRoutes* FindFrozen(CollectionId id) const;
   // Null if no route for the key is known. Also finds the routes of frozen collections.
@@ -109,8 +107,6 @@ class ChunkMap {
   std::set<CollectionId> replacing_;  // those whose `replaces` is set
   std::map<CollectionId, std::shared_ptr<const CollectionRoutes>> frozen_;
   SharedTable<Bucket, Names> names_;
-  SharedTable<Bucket, Names> spread_;  // a part of names_
-  size_t spread_count_ = 0;
   std::shared_ptr<const Shards> shards_ = std::make_shared<Shards>();
 };
 

@@ -46,7 +46,7 @@ absl::Status VisitLoggedChanges(const v1::OplogEntry& entry,
   const auto visit_all = [&](const auto& write) -> absl::Status {
     for (const v1::Change& change : write.changes()) {
       const v1::ChangeNote* const note = index < entry.notes_size() ? &entry.notes(index) : nullptr;
-      const uint64_t time = TimesOf(entry).OfChange(static_cast<size_t>(index++));
+      const uint64_t time = TimesOf(entry).OfChange(static_cast<size_t>(index++), change);
       if (note != nullptr ? note->kind() != v1::ChangeNote::NOTHING : change.deleted() || !change.document().empty())
         TERRANE_RETURN_IF_ERROR(visit({write.collection_id(), time, change, note}));
     }

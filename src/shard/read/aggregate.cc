@@ -185,7 +185,7 @@ class PipelinePage {
 
 void ReadPath::Aggregate(const CallState& call, const v1::ShardAggregateRequest* request,
                          v1::ShardAggregateResponse* response, DoneCallback done) {
-  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
+  BeginSearch(call, request, response, std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
     TERRANE_ASSIGN_OR_RETURN(query::Pipeline pipeline, query::Pipeline::FromBson(request->pipeline()));
     TERRANE_RETURN_IF_ERROR(
         PipelinePage(core_, &call, std::move(pipeline), *request, response).Fill(std::move(wanted)));

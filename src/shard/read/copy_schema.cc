@@ -58,7 +58,7 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   });
   const auto add = [&](const CopyIndex& listed) {
     const CopyIndex& index = indexes->WithIcuOf(listed, asked);
-    if (!listed.IsVariant() && index.HasAll() && !index.record.definition().hidden())
+    if (!listed.IsVariant() && index.HasAll() && (!index.record.definition().hidden() || !options.entry().empty()))
       schema->indexes.push_back({index.record.definition().name(), index.prefix(), index.key, index.array_fields(),
                                  index.id(), index.types()});
   };

@@ -29,6 +29,15 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
                               const terrane::v1::SearchOptions& options, document::Collation asked,
                               search::Schema* schema);
 
+// A driver that names an index and no sort expects the order of that index. With arrays, it is no order of documents. Without
+// parts: the key order.
+inline document::SortOrder OrderOfHint(const search::Schema& schema) {
+  if (!schema.forced || schema.indexes[0].array_fields != 0 ||
+      schema.indexes[0].key->kind() != document::IndexKey::Kind::kPlain)
+    return {};
+  return document::SortOrder(schema.indexes[0].key->parts());
+}
+
 struct ChunksSize {
   search::CopySize size;
   bool exact = true;  // the ranges cover their chunks

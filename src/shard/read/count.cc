@@ -36,7 +36,7 @@ absl::StatusOr<int64_t> CountPage(const Core& core, const CallState& call, Searc
     if (count) {
       for (const SearchedRange& range : wanted.ranges) progress->Add()->set_done(range.view != nullptr);
       if (plans != nullptr) plans->add_chosen()->set_name("RECORD_STORE_FAST_COUNT");
-      return *count;
+      return *count - wanted.added_later;
     }
   }
   wanted.query.needs = search::Query::Needs::kCount;
@@ -56,7 +56,13 @@ absl::StatusOr<int64_t> CountPage(const Core& core, const CallState& call, Searc
 
 void ReadPath::Count(const CallState& call, const v1::ShardCountRequest* request, v1::ShardCountResponse* response,
                      DoneCallback done) {
-  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
+  BeginSearch(call, request, response, std::move(done), [=, this](SearchRequest wanted) -> absl::Status {
+    if (request->route().unchanged_since() != 0) {
+      for (const SearchedRange& range : wanted.ranges) response->add_ranges()->set_done(range.view != nullptr);
+      response->set_count(wanted.has_changed ? 1 : 0);
+      ReportFirstRange(response);
+      return absl::OkStatus();
+    }
     TERRANE_ASSIGN_OR_RETURN(wanted.query.filter, ParseFilter(request->filter(), request->now_ms()));
     TERRANE_ASSIGN_OR_RETURN(const int64_t count, CountPage(*core_, call, std::move(wanted), response->mutable_ranges(),
                                                             nullptr, response->mutable_work()));

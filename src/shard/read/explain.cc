@@ -78,7 +78,7 @@ absl::Status ExplainPage(const Core& core, const CallState& call, const v1::Shar
 
 void ReadPath::Explain(const CallState& call, const v1::ShardExplainRequest* request,
                        v1::ShardExplainResponse* response, DoneCallback done) {
-  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) {
+  BeginSearch(call, request, response, std::move(done), [=, this](SearchRequest wanted) {
     return ExplainPage(*core_, call, *request, std::move(wanted), response);
   });
 }

@@ -10,7 +10,6 @@
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
 #include "shard/retry_records.h"
-#include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -44,27 +43,22 @@ absl::Status FindFirstInPage(const Core& core, const CallState& call, SearchRequ
   if (request.sort() != document::Builder().Finish()) {
     TERRANE_ASSIGN_OR_RETURN(wanted.query.sort, ParseSort(request.sort()));
   }
-  return FindFirstMatch(core, call, std::move(wanted), response);
+  document::SortOrder preferred;
+  if (!request.order().empty()) {
+    TERRANE_ASSIGN_OR_RETURN(preferred, ParseSort(request.order()));
+  }
+  if (request.most_listed() > 0 && wanted.query.sort.parts().empty())
+    return ListMatches(core, call, std::move(wanted), preferred, request.most_listed(), response);
+  return FindFirstMatch(core, call, std::move(wanted), preferred, response);
 }
 
 }  // namespace
 
 void ReadPath::FindFirst(const CallState& call, const v1::ShardFindFirstRequest* request,
                          v1::ShardFindFirstResponse* response, DoneCallback done) {
-  const auto search = [this, call, request, response, done = std::move(done)](const absl::Status& awaited) {
-    if (!awaited.ok()) return done(awaited);
-    BeginSearch(call, request, v1::ReadOptions::default_instance(), done,
-                [this, call, request, response](SearchRequest wanted) {
-                  return FindFirstInPage(*core_, call, std::move(wanted), *request, response);
-                });
-  };
-  if (call.statement == nullptr && core_->applier->locks().Any()) {
-    const absl::StatusOr<document::Filter> filter = ParseFilter(request->filter(), request->now_ms());
-    if (!filter.ok()) return search(filter.status());
-    const document::Filter* const filters[] = {&*filter};
-    if (core_->transactions->AwaitMatches(CollectionId(request->route().collection_id()), filters, search)) return;
-  }
-  search(absl::OkStatus());
+  BeginSearch(call, request, response, std::move(done), [this, call, request, response](SearchRequest wanted) {
+    return FindFirstInPage(*core_, call, std::move(wanted), *request, response);
+  });
 }
 
 }  // namespace terrane::shard

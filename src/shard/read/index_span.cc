@@ -8,6 +8,7 @@
 #include "document/index/long_values.h"
 #include "document/validate.h"
 #include "net/rpc/status.h"
+#include "shard/request_gate.h"
 #include "storage/planner/intervals.h"
 
 namespace terrane::shard {
@@ -60,6 +61,7 @@ absl::Status SetSpanOfHint(const terrane::v1::SearchOptions& options, search::Sc
 }  // namespace
 
 absl::Status SetSpan(const terrane::v1::SearchOptions& options, search::Schema* schema) {
+  if (!options.entry().empty() && schema->forced) schema->indexes.front().span = RangeOfKey(options.entry());
   if (options.min().empty() && options.max().empty()) return absl::OkStatus();
   return rpc::WithReason(SetSpanOfHint(options, schema), terrane::v1::ErrorDetail::BAD_FILTER);
 }

@@ -47,32 +47,6 @@ absl::Status ReadPath::MayRead(const v1::ReadOptions& read) const {
       v1::ErrorDetail::TOO_STALE);
 }
 
-void ReadPath::Begin(const CallState& call, const v1::Route* route, KeyRange range, const Routes* others,
-                     const v1::ReadOptions& read, std::span<const CopyId> copies, OnView then) {
-  if (call.statement != nullptr) return LookInTransaction(call, route, range, copies, std::move(then));
-  if (read.mode() != v1::FOLLOWER && core_->applier->locks().Any()) {
-    std::vector<CopyRange> ranges = {{CopyId(route->copy_id()), range}};
-    for (int i = 0; others != nullptr && i < others->size(); ++i)
-      ranges.emplace_back(CopyId(others->Get(i).copy_id()), FromProto(others->Get(i).range()));
-    const auto later = [=, this](const absl::Status& status) {
-      status.ok() ? LookAfterEarlyWrites(call, route, range, read, copies, then) : then(status);
-    };
-    if (core_->transactions->AwaitOrderedWrites(std::move(ranges), later)) return;
-  }
-  LookAfterEarlyWrites(call, route, std::move(range), read, copies, std::move(then));
-}
-
-void ReadPath::LookAfterEarlyWrites(const CallState& call, const v1::Route* route, KeyRange range,
-                                    const v1::ReadOptions& read, std::span<const CopyId> copies, OnView then) {
-  if (!core_->early_writes->Any()) return Look(call, route, std::move(range), read, copies, std::move(then));
-  // Clients must see their writes that were answered early, so wait until those are applied. Only a leader has
-  // any. It also gets the reads of mode FOLLOWER if there is no other replica.
-  core_->early_writes->WhenEnded([this, call, route, range = std::move(range), read, copies, then = std::move(then)] {
-    if (core_->executor->Post([=, this] { Look(call, route, range, read, copies, then); })) return;
-    then(Unavailable("the server is overloaded or stopping"));
-  });
-}
-
 void ReadPath::LookInTransaction(const CallState& call, const v1::Route* route, const KeyRange& range,
                                  std::span<const CopyId> copies, OnView then) {
   Look(call, route, range, v1::ReadOptions::default_instance(), copies,
@@ -133,7 +107,8 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
   const CopyId copy(request->route().copy_id());
   const bool current =
       !core_->early_writes->Any() || !core_->latches->Holds(DocumentLatch(copy, key, request->key().id()));
-  if (current && call.statement == nullptr && !core_->applier->locks().Any()) {
+  const bool names_time = request->route().moment() != 0 || request->read().after_time() != 0;
+  if (current && call.statement == nullptr && !names_time && !core_->applier->locks().Any()) {
     OnView read = [this, request, response, key, done = std::move(done)](const absl::StatusOr<View>& view) {
       if (!view.ok()) return done(view.status());
       const absl::Status status = ReadOne(*view, *request, response);
@@ -144,12 +119,13 @@ void ReadPath::Get(const CallState& call, const v1::ShardGetRequest* request, v1
     };
     return Look(call, &request->route(), RangeOfKey(key), request->read(), {}, std::move(read), Use::kOneRead);
   }
-  OnView then = [this, request, response, copy, statement = call.statement,
-                 done = std::move(done)](absl::StatusOr<View> view) {
-    if (view.ok()) view = AsSeenBy(statement, copy, *std::move(view));
-    done(view.ok() ? ReadOne(*view, *request, response) : view.status());
+  const auto read = [this, request, response](const SearchRequest& wanted) {
+    return ReadOne(wanted.ranges[0].view, *request, response);
   };
-  Begin(call, &request->route(), RangeOfKey(key), nullptr, request->read(), {}, std::move(then));
+  const auto begun =
+      std::make_shared<Begun>(call, &request->route(), ReadMoment(core_, *request, response), read, std::move(done));
+  begun->wanted.ranges.push_back({copy, RangeOfKey(key)});
+  Begin(begun);
 }
 
 absl::Status ReadPath::ReadOne(const View& view, const v1::ShardGetRequest& request, v1::ShardGetResponse* response) {
@@ -175,45 +151,80 @@ absl::Status ReadPath::ReadOne(const View& view, const v1::ShardGetRequest& requ
   return absl::OkStatus();
 }
 
-void ReadPath::BeginRanges(const CallState& call, const v1::Route* route, const Routes* others,
-                           const v1::ReadOptions& read, SearchRequest wanted, DoneCallback done, Page page) {
-  struct Begun {
-    SearchRequest wanted;
-    std::vector<CopyId> copies;
-    std::vector<std::pair<size_t, RequestRoute>> owned;  // of the other ranges
-  };
-  const auto begun = std::make_shared<Begun>(Begun{std::move(wanted), {CopyId(route->copy_id())}});
-  if (others != nullptr) {
-    begun->wanted.ranges.reserve(1 + static_cast<size_t>(others->size()));
-    begun->owned.reserve(static_cast<size_t>(others->size()));
-  }
-  const bool like_write = call.statement != nullptr;  // see LookInTransaction
-  const auto before = core_->applier->View();
-  for (int i = 0; others != nullptr && i < others->size(); ++i) {
-    const v1::Route& other = others->Get(i);
-    const RequestRoute right{CollectionId(route->collection_id()), CopyId(other.copy_id()), Token(other.token()),
-                             route->frozen()};
+void ReadPath::AddOthers(const Routes& others, Begun* begun) const {
+  if (others.empty()) return;
+  begun->wanted.ranges.reserve(1 + static_cast<size_t>(others.size()));
+  begun->owned.reserve(static_cast<size_t>(others.size()));
+  begun->ownership = core_->applier->View();
+  const bool like_write = begun->call.statement != nullptr;  // see LookInTransaction
+  for (const v1::Route& other : others) {
+    const RequestRoute right{CollectionId(begun->route->collection_id()), CopyId(other.copy_id()), Token(other.token()),
+                             begun->route->frozen()};
     const KeyRange& keys = begun->wanted.ranges.emplace_back(SearchedRange{right.copy, FromProto(other.range())}).keys;
-    if (keys.Empty() || !before->Check(right, keys, like_write).serves()) continue;
+    if (keys.Empty() || !begun->ownership->Check(right, keys, like_write).serves()) continue;
     if (core_->counts->load.Wants()) core_->counts->load.Add(right.copy, keys.min, keys == RangeOfKey(keys.min));
-    begun->owned.emplace_back(i + 1, right);
+    begun->owned.emplace_back(begun->wanted.ranges.size() - 1, right);
     if (begun->copies.back() != right.copy) begun->copies.push_back(right.copy);
   }
-  if (read.mode() != v1::FOLLOWER && !like_write) begun->wanted.index_changes = core_->applier->IndexChanges();
-  auto search = [=, this, page = std::move(page)](const View& stored) -> absl::Status {
-    SearchedRanges& ranges = begun->wanted.ranges;
-    TERRANE_ASSIGN_OR_RETURN(ranges[0].view, AsSeenBy(call.statement, ranges[0].copy, stored));
-    const auto after = core_->applier->View();  // as in ViewOf
-    for (const auto& [i, right] : begun->owned) {
-      if (after != before && !after->Check(right, ranges[i].keys, like_write).serves()) continue;
-      TERRANE_ASSIGN_OR_RETURN(ranges[i].view, AsSeenBy(call.statement, right.copy, stored));
-    }
-    return page(std::move(begun->wanted));
+}
+
+void ReadPath::Begin(const std::shared_ptr<Begun>& begun) {
+  if (begun->call.statement != nullptr) return TakeView(begun);
+  const uint64_t time = begun->moment.TimeToPromise();
+  if (time == 0 || begun->moment.read().mode() == v1::FOLLOWER) return AwaitEarlyWrites(begun);
+  core_->transactions->PromiseTime(time, [this, begun](const absl::Status& promised) {
+    if (absl::IsUnavailable(promised)) return begun->done(promised);
+    // A wrong clock or an unfinished upgrade does not make the read fail. It still sees each acknowledged write.
+    if (!promised.ok()) begun->moment.GiveUpTime();
+    AwaitEarlyWrites(begun);
+  });
+}
+
+// Clients must see their writes that were answered early. Only a leader has any. It also gets the reads of mode FOLLOWER if
+// there is no other replica.
+void ReadPath::AwaitEarlyWrites(const std::shared_ptr<Begun>& begun) {
+  if (!core_->early_writes->Any()) return TakeView(begun);
+  core_->early_writes->WhenEnded([this, begun] {
+    if (!core_->executor->Post([this, begun] { TakeView(begun); }))
+      begun->done(Unavailable("the server is overloaded or stopping"));
+  });
+}
+
+void ReadPath::TakeView(const std::shared_ptr<Begun>& begun) {
+  OnView read = [this, begun](const absl::StatusOr<View>& view) {
+    const DoneCallback again = [this, begun](const absl::Status& status) {
+      status.ok() ? TakeView(begun) : begun->done(status);
+    };
+    const absl::StatusOr<bool> has_ended = view.ok() ? ReadView(*view, again, begun.get()) : view.status();
+    if (has_ended.value_or(true)) begun->done(has_ended.status());
   };
-  Begin(call, route, begun->wanted.ranges[0].keys, others, read, begun->copies,
-        [search = std::move(search), done = std::move(done)](const absl::StatusOr<View>& view) {
-          done(view.ok() ? search(*view) : view.status());
-        });
+  const KeyRange& first = begun->wanted.ranges[0].keys;
+  if (begun->call.statement != nullptr)
+    return LookInTransaction(begun->call, begun->route, first, begun->copies, std::move(read));
+  if (begun->moment.read().mode() != v1::FOLLOWER) {
+    begun->wanted.index_changes = core_->applier->IndexChanges();
+    begun->moment.BeforeView();
+  }
+  Look(begun->call, begun->route, first, begun->moment.read(), begun->copies, std::move(read));
+}
+
+absl::StatusOr<bool> ReadPath::ReadView(const View& stored, const DoneCallback& again, Begun* begun) {
+  TransactionStatement* const statement = begun->call.statement;
+  SearchedRanges& ranges = begun->wanted.ranges;
+  TERRANE_ASSIGN_OR_RETURN(ranges[0].view, AsSeenBy(statement, ranges[0].copy, stored));
+  const auto now = begun->owned.empty() ? nullptr : core_->applier->View();  // as in ViewOf
+  for (const auto& [i, right] : begun->owned) {
+    ranges[i].view = nullptr;
+    if (now != begun->ownership && !now->Check(right, ranges[i].keys, statement != nullptr).serves()) continue;
+    TERRANE_ASSIGN_OR_RETURN(ranges[i].view, AsSeenBy(statement, right.copy, stored));
+  }
+  using Verdict = ReadMoment::Verdict;
+  TERRANE_ASSIGN_OR_RETURN(const Verdict verdict,
+                           statement != nullptr ? Verdict::kRead : begun->moment.Examine(&begun->wanted, again));
+  if (verdict == Verdict::kWaits || verdict == Verdict::kTooEarly) return verdict == Verdict::kTooEarly;
+  begun->wanted.has_changed = verdict == Verdict::kChanged;
+  TERRANE_RETURN_IF_ERROR(begun->page(std::move(begun->wanted)));
+  return true;
 }
 
 }  // namespace terrane::shard

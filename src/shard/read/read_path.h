@@ -14,6 +14,7 @@
 #include "absl/status/statusor.h"
 #include "document/filter.h"
 #include "shard/core.h"
+#include "shard/read/read_moment.h"
 #include "shard/read/shard_search.h"
 #include "shard/request_gate.h"
 #include "storage/read_view.h"
@@ -53,45 +54,65 @@ class ReadPath {
   using Page = std::function<absl::Status(SearchRequest)>;
   using OnView = std::function<void(absl::StatusOr<View>)>;
 
+  struct Begun {
+    Begun(CallState call, const terrane::v1::Route* route, ReadMoment moment, Page page, DoneCallback done)
+        : call(std::move(call)),
+          route(route),
+          moment(std::move(moment)),
+          page(std::move(page)),
+          done(std::move(done)) {}
+
+    const CallState call;
+    const terrane::v1::Route* const route;
+    ReadMoment moment;
+    const Page page;
+    const DoneCallback done;
+    SearchRequest wanted;
+    std::vector<CopyId> copies = {CopyId(route->copy_id())};
+    std::vector<std::pair<size_t, RequestRoute>> owned;  // of the other ranges
+    std::shared_ptr<const Ownership> ownership;          // by which they are
+  };
+
   // With kOneRead, the view has no snapshot. The caller must check the ownership after its read.
   enum class Use : uint8_t { kSnapshot, kOneRead };
 
   absl::Status MayRead(const terrane::v1::ReadOptions& read) const;
-  // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. The view also has
-  // `copies`, which must live until then, for the ranges of `others`. `then` is called here or on a worker.
-  void Begin(const CallState& call, const terrane::v1::Route* route, KeyRange range, const Routes* others,
-             const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
-  void LookAfterEarlyWrites(const CallState& call, const terrane::v1::Route* route, KeyRange range,
-                            const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then);
   void LookInTransaction(const CallState& call, const terrane::v1::Route* route, const KeyRange& range,
                          std::span<const CopyId> copies, OnView then);
   absl::StatusOr<View> ViewOf(const CallState& call, const terrane::v1::Route& route, const KeyRange& range,
                               storage::CopyReferences held, Use use) const;
+  // Passes on a view of the copy in which this shard owns `range` and the read is as fresh as requested. The view also has
+  // `copies`, which must live until then. `then` is called here or on a worker.
   void Look(const CallState& call, const terrane::v1::Route* route, KeyRange range,
             const terrane::v1::ReadOptions& read, std::span<const CopyId> copies, OnView then,
             Use use = Use::kSnapshot);
 
   // Calls `page` with the ranges of the request, their views, where to resume, and the options.
-  template <typename Request>
-  void BeginSearch(const CallState& call, const Request* request, const terrane::v1::ReadOptions& read,
-                   DoneCallback done, Page page) {
-    SearchRequest wanted;
+  template <typename Request, typename Response>
+  void BeginSearch(const CallState& call, const Request* request, Response* response, DoneCallback done, Page page) {
+    const auto begun = std::make_shared<Begun>(call, &request->route(), ReadMoment(core_, *request, response),
+                                               std::move(page), std::move(done));
     const terrane::v1::KeyRange* part = nullptr;
     std::string_view resume;
-    const Routes* others = nullptr;
     if constexpr (requires { request->resume(); }) {
       if (request->has_range()) part = &request->range();
       resume = request->resume();
     }
-    if constexpr (requires { request->others(); }) others = &request->others();
-    if constexpr (requires { request->search(); }) wanted.options = &request->search();
+    if constexpr (requires { request->search(); }) begun->wanted.options = &request->search();
     absl::StatusOr<KeyRange> range = RequestedRange(request->route(), part, resume);
-    if (absl::Status bad = range.ok() ? wanted.Resume(resume) : range.status(); !bad.ok()) return done(bad);
-    wanted.ranges.push_back({CopyId(request->route().copy_id()), *std::move(range)});
-    BeginRanges(call, &request->route(), others, read, std::move(wanted), std::move(done), std::move(page));
+    if (absl::Status bad = range.ok() ? begun->wanted.Resume(resume) : range.status(); !bad.ok())
+      return begun->done(bad);
+    begun->wanted.ranges.push_back({CopyId(request->route().copy_id()), *std::move(range)});
+    if constexpr (requires { request->others(); }) AddOthers(request->others(), begun.get());
+    Begin(begun);
   }
-  void BeginRanges(const CallState& call, const terrane::v1::Route* route, const Routes* others,
-                   const terrane::v1::ReadOptions& read, SearchRequest wanted, DoneCallback done, Page page);
+  void AddOthers(const Routes& others, Begun* begun) const;
+  // The steps of a read that has begun. It may repeat the last two.
+  void Begin(const std::shared_ptr<Begun>& begun);
+  void AwaitEarlyWrites(const std::shared_ptr<Begun>& begun);
+  void TakeView(const std::shared_ptr<Begun>& begun);
+  // False: the read waits, and `again` continues it.
+  absl::StatusOr<bool> ReadView(const View& stored, const DoneCallback& again, Begun* begun);
 
   absl::Status ReadOne(const View& view, const terrane::v1::ShardGetRequest& request,
                        terrane::v1::ShardGetResponse* response);

@@ -64,9 +64,12 @@ absl::Status ScanPage(const Core& core, const CallState& call, const v1::ShardSc
   }
   search->ReportProgress(response);
   search->ReportWork(response->mutable_work());
-  // A key may be as large as its document. The proxy needs the last place only as `resume`.
-  if (const int last = response->place_ends_size() - 1; last >= 0) {
-    response->mutable_places()->resize(last > 0 ? response->place_ends(last - 1) : 0);
+  // A key may be as large as its document. The proxy can do without the last place.
+  constexpr size_t kLongestLastPlace = 4096;
+  const int last = response->place_ends_size() - 1;
+  const size_t others = last > 0 ? response->place_ends(last - 1) : 0;
+  if (response->places().size() > others + kLongestLastPlace) {
+    response->mutable_places()->resize(others);
     response->mutable_place_ends()->RemoveLast();
   }
   if (request.search().explain()) search->Explain(response->mutable_plans());
@@ -81,7 +84,7 @@ void ReadPath::Scan(const CallState& call, const v1::ShardScanRequest* request, 
   if (request->limit() < 0 || request->skip() < 0 || request->page_bytes() < 0)
     return done(InvalidArgument("limit, skip and page_bytes must not be negative"));
   core_->counts->samples.Offer(*request);
-  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) {
+  BeginSearch(call, request, response, std::move(done), [=, this](SearchRequest wanted) {
     return ScanPage(*core_, call, *request, std::move(wanted), response);
   });
 }

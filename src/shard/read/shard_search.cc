@@ -87,6 +87,24 @@ void ShardSearch::ListCopies() {
   if (request_.by_copy) std::ranges::stable_sort(visits_, {}, [this](size_t range) { return copy_of_[range]; });
 }
 
+absl::Status ShardSearch::NoteKeyChanges(const document::ShardKeyPattern& pattern) {
+  const v1::SearchOptions& options = *request_.options;
+  search::Query& query = request_.query;
+  // With bounds in an index, the filter does not say what matches.
+  if (options.began() == 0 || !request_.uses_former_keys || call_.statement != nullptr || !query.sort.parts().empty() ||
+      !options.min().empty() || !options.max().empty() || options.has_keys())
+    return absl::OkStatus();
+  const KeyChanges& changes = core_.applier->key_changes();
+  if (!changes.MayHaveAfter(options.began())) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const CollectionId collection, CollectionOf(core_, request_.ranges[0].copy));
+  if (!changes.HasAny(collection)) return absl::OkStatus();
+  changed_keys_ = {collection, options.began(), pattern.FilterTargets(query.filter).ranges};
+  query.needs = search::Query::Needs::kDocuments;
+  query.in_any_order = false;
+  query.limit = 0;
+  return absl::OkStatus();
+}
+
 absl::Status ShardSearch::PlanCopies() {
   search::Query& query = request_.query;
   const int64_t copies = std::ssize(copies_);
@@ -96,6 +114,7 @@ absl::Status ShardSearch::PlanCopies() {
   query.sort_bytes /= (copies + 3) / 4;
   if (!query.sort.parts().empty()) query.page_bytes = (query.page_bytes + copies - 1) / copies;
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternIn(core_, request_.ranges[0]));
+  TERRANE_RETURN_IF_ERROR(NoteKeyChanges(pattern));
   std::vector<std::pair<std::shared_ptr<const IndexesOfCopy>, std::shared_ptr<const search::Plans>>> known;
   for (Copy& copy : copies_) {
     TERRANE_ASSIGN_OR_RETURN(const auto indexes,
@@ -144,11 +163,18 @@ void ShardSearch::OpenCopy(Copy* copy) {
     for (KeyRange& keys : copy->keys) keys = keys.Intersect(routing::FromProto(request_.options->keys()));
     std::erase_if(copy->keys, [](const KeyRange& keys) { return keys.Empty(); });
   }
-  auto opened =
-      search::Search::Open(copy->plans, {first->view, first->copy, std::move(copy->keys), request_.after, size});
+  search::Source source{first->view, first->copy, std::move(copy->keys), request_.after, size};
+  std::optional<search::Source> same;
+  if (changed_keys_) same = source;
+  auto opened = search::Search::Open(copy->plans, std::move(source));
   if (has_hurried_) opened->Hurry();
   copy->search = opened.get();
   copy->owned = std::move(opened);
+  if (!same || !changed_keys_) return;
+  auto former =
+      std::make_unique<FormerKeys>(&core_, &*changed_keys_, copy->plans, *std::move(same), std::move(copy->owned));
+  copy->former_keys = former.get();
+  copy->owned = std::move(former);
 }
 
 absl::Status ShardSearch::Hold(Copy* copy) {
@@ -176,6 +202,11 @@ absl::StatusOr<std::string_view> ShardSearch::Document() {
   return document;
 }
 
+std::string_view ShardSearch::stored_key() const {
+  const FormerKeys* const former = changed_keys_ ? copies_[copy_of_[range()]].former_keys : nullptr;
+  return former != nullptr ? former->stored_key() : match_->place.shard_key;
+}
+
 bool ShardSearch::is_unordered() const {
   return copies_[copy_of_[range()]].plans->candidates.front().kind == search::Plan::Kind::kUnordered;
 }
@@ -194,6 +225,7 @@ absl::StatusOr<search::Step> ShardSearch::Take(search::Operator& from) {
   } else if (step == search::Step::kFailed) {
     for (const Copy& copy : copies_) {
       if (copy.search != nullptr) TERRANE_RETURN_IF_ERROR(copy.search->status());
+      if (copy.former_keys != nullptr) TERRANE_RETURN_IF_ERROR(copy.former_keys->status());
     }
     return Internal("a search has failed without a reason");
   } else if (time_.over() && request_.in_pages && !std::exchange(has_hurried_, true)) {

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "shard/core.h"
+#include "shard/read/former_keys.h"
 #include "shard/read/page_time.h"
 #include "storage/planner/executor.h"
 #include "terrane/v1/shard.pb.h"
@@ -42,6 +43,9 @@ struct SearchRequest {
   std::optional<uint64_t> index_changes;  // for IndexesIn
   bool by_copy = false;                   // the ranges need not come in key order
   bool in_pages = true;                   // false: it continues until the deadline of the call
+  bool uses_former_keys = true;           // false: SearchOptions::began does not count
+  bool has_changed = false;               // the answer to Route.unchanged_since
+  int64_t added_later = 0;                // the views show so many documents fewer than the digests of their chunks
   // A page ends after reading this much, even if it has found little. So other requests get their turn.
   int64_t most_read_bytes = int64_t{64} << 20;
 
@@ -67,6 +71,8 @@ class ShardSearch {
   // The match is the last one that the caller wants in this page. Call Next again all the same.
   void EndPage() { is_full_ = true; }
   const search::Row& match() const { return *match_; }
+  // The shard key that the match has now. Its place has the one that it had at SearchOptions::began.
+  std::string_view stored_key() const;
   // As search::DocumentOf.
   absl::StatusOr<std::string_view> Document();
   // Without a sort: in which of the ranges the match lies.
@@ -107,11 +113,13 @@ class ShardSearch {
     std::shared_ptr<const search::Plans> plans;
     search::Search* search = nullptr;         // null: not opened yet, or closed
     std::unique_ptr<search::Operator> owned;  // null: merged_ has it
+    const FormerKeys* former_keys = nullptr;  // is `owned`, if there is one
     std::optional<search::Step> held;         // its last step, which belongs to a later range
   };
 
   ShardSearch(const Core& core, const CallState& call, SearchRequest request);
   void ListCopies();
+  absl::Status NoteKeyChanges(const document::ShardKeyPattern& pattern);
   absl::Status PlanCopies();
   void OpenCopies();
   void OpenCopy(Copy* copy);
@@ -125,6 +133,7 @@ class ShardSearch {
   const CallState& call_;
   SearchRequest request_;
   std::shared_ptr<const search::Plans> plans_;
+  std::optional<FormerKeys::Search> changed_keys_;  // set: shard keys may have changed since the search began
   std::vector<Copy> copies_;
   std::vector<size_t> copy_of_;  // for each range
   std::vector<size_t> visits_;   // the ranges, in the order in which they are read

@@ -48,10 +48,7 @@ absl::StatusOr<document::SortOrder> HintedOrder(const Core& core, const SearchRe
   search::Schema schema;
   TERRANE_RETURN_IF_ERROR(
       SetUsableIndexes(indexes.get(), wanted.hint, *wanted.options, document::Collation(), &schema));
-  if (!schema.forced || schema.indexes[0].array_fields != 0 ||
-      schema.indexes[0].key->kind() != document::IndexKey::Kind::kPlain)
-    return document::SortOrder();
-  return document::SortOrder(schema.indexes[0].key->parts());
+  return OrderOfHint(schema);
 }
 
 absl::Status ReadSortedQuery(const Core& core, const v1::ShardSortedRequest& request, SearchRequest* wanted) {
@@ -149,7 +146,7 @@ void ReadPath::Sorted(const CallState& call, const v1::ShardSortedRequest* reque
                       DoneCallback done) {
   if (request->limit() < 0 || request->page_bytes() < 0)
     return done(InvalidArgument("limit and page_bytes must not be negative"));
-  BeginSearch(call, request, request->read(), std::move(done), [=, this](SearchRequest wanted) {
+  BeginSearch(call, request, response, std::move(done), [=, this](SearchRequest wanted) {
     // Only a request for such a chunk alone can wait for a switch, or tell the proxy the new owner.
     for (int i = 0; i < request->others_size(); ++i) {
       if (wanted.ranges[i + 1].view == nullptr) response->add_refused(i);

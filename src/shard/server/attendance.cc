@@ -22,6 +22,11 @@ constexpr std::chrono::milliseconds kTimeout(2000);
 int64_t WallAtZero(WallTime wall, MonotonicTime now) {
   return (wall - std::chrono::duration_cast<WallTime>(now)).count();
 }
+
+// An older metadata service names none.
+TimeLane LaneOf(const v1::TimeLane& lane) {
+  return {lane.number(), std::max(lane.step(), 1U)};
+}
 }  // namespace
 
 Attendance::Attendance(const Core* core, MetadataLink* metadata, StatisticsCollector* statistics, Options options)
@@ -125,6 +130,7 @@ void Attendance::Register() {
     return;
   }
   if (answer->bound_certificates()) rpc::PeerBindings::OfProcess().Bind();
+  core_->proposer->SetLane(LaneOf(answer->time_lane()));
   // This request did not name the directory, because the log was not open yet. Register again with it, so that the
   // metadata service can recognize an old copy (trap T51).
   if (log == nullptr) {
@@ -171,6 +177,7 @@ void Attendance::Beat() {
     LogWarn("shard", "the metadata service does not take the heartbeat; trying again", {{"status", answer.status()}});
   if (!answer.ok()) return;
   writes_are_locked_ = answer->writes_are_locked();
+  core_->proposer->SetLane(LaneOf(answer->time_lane()));
   const WallTime wall = core_->clock->Wall();
   const MonotonicTime now = core_->clock->Now();
   // The metadata service read its clock about half a round trip ago.

@@ -57,7 +57,7 @@ void ClusterWatch::Start(const Options& options) {
   outcomes_ = std::make_unique<OutcomeWatch>(options.core, options.outcome_metadata);
   running_outcomes_ = outcomes_.get();
   doubts_ = std::make_unique<DoubtWatch>(options.core, others_);
-  history_keeper_ = std::make_unique<HistoryKeeper>(options.core, others_);
+  history_keeper_ = std::make_unique<HistoryKeeper>(options.core, options.server->replica, others_);
   running_history_keeper_ = history_keeper_.get();
   attendance_ =
       std::make_unique<Attendance>(options.core, options.metadata, options.statistics, AttendanceOptions(options));

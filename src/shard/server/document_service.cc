@@ -8,7 +8,6 @@
 #include "net/frames/methods.h"
 #include "net/rpc/transaction_errors.h"
 #include "net/rpc/unary.h"
-#include "shard/read/causal_read.h"
 #include "shard/transaction/transaction_path.h"
 #include "shard/write/write_brake.h"
 #include "terrane/v1/shard.stubs.h"
@@ -45,20 +44,10 @@ bool ChangesPage(const Request& request) {
   return std::is_same_v<Request, v1::ShardModifyManyRequest>;
 }
 
-// Returns true if the request is a causal read that may have to wait, or a write that must wait for compactions. It then
-// runs later.
+// Returns true if the request is a write that must wait for compactions. It then runs later.
 template <typename Path, typename Method, typename Request, typename Response>
 bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
                Response* response, const DoneCallback& done) {
-  if constexpr (requires { request->read(); }) {
-    if (!MayHaveToWait(core, request->read())) return false;
-    CausalRead read = CausalRead::Of(*request);
-    if (!MayHaveToWait(core, read)) return false;
-    AwaitCauses(core, std::move(read), [=, &core, &call](const absl::Status& status) {
-      status.ok() ? RunLater(core, path, method, call, request, response, done) : done(status);
-    });
-    return true;
-  }
   constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
   if (!kWrites || !core.brake->IsOn()) return false;
   // With what a write stores beyond its request, roughly.

@@ -141,6 +141,7 @@ class ShardServerImpl final : public ShardServer {
     options.store.on_damage = [this](const absl::Status& why) { return damage_.TakeOver(why); };
     options.history.on_wanted = [this] { watch_.OnHistoryWanted(); };
     options.history.on_crowded = [this] { watch_.OnHistoryCrowded(); };
+    options.history.asks_peers = true;
     options.on_serving = [this](Term) { watch_.SendHeartbeat(); };
     options.on_leader_stop = [this](Term) {
       if (ImportManager* imports = transfers_.imports()) imports->LeaderStopped();

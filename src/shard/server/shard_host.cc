@@ -24,8 +24,11 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   }
   Applier::Options applier;
   applier.shard = host->options_.shard;
-  applier.on_leader_start = [host = host.get()](Term) {
+  applier.on_leader_start = [host = host.get(), is_first = true](Term) mutable {
     if (host->options_.before_leading) host->options_.before_leading();
+    // For what this replica has promised before its restart. Only now has its clock been compared with the others.
+    if (std::exchange(is_first, false))
+      host->hybrid_->ObserveOwn(HybridSpan(host->hybrid_->Present() + TransactionPath::kPromisedAhead));
     host->hybrid_->RunOnFromLog();
     host->transactions_->write_locks().BeginTerm(host->applier_->history().IsOn(host->applier_->written_until()));
   };
@@ -52,8 +55,9 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   core.writes_on_loops = &host->writes_on_loops_;
   core.counts = &host->counts_;
   core.retry_lifetime = host->options_.retry_lifetime;
-  core.snapshot_lifetime = std::clamp<std::chrono::milliseconds>(host->options_.snapshot_lifetime, kTransactionLifetime,
-                                                                 kLongestSnapshotLifetime);
+  // The history tells snapshots from transactions by their length.
+  core.snapshot_lifetime = std::clamp<std::chrono::milliseconds>(
+      host->options_.snapshot_lifetime, kTransactionLifetime + std::chrono::milliseconds(1), kLongestSnapshotLifetime);
   host->reads_ = std::make_unique<ReadPath>(&core);
   host->writes_ = std::make_unique<WritePath>(&core);
   Timer* timer = host->options_.given_timer;
@@ -69,6 +73,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
 }
 
 absl::Status ShardHost::OpenLog(replication::ReplicatedLog::Options options) {
+  options.hybrid = hybrid_;
   TERRANE_ASSIGN_OR_RETURN(
       log_, replication::ReplicatedLog::Open(std::move(options), applier_.get(),
                                              [this](replication::ReplicatedLog* log) { proposer_->SetLog(log); }));

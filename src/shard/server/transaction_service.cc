@@ -37,6 +37,15 @@ class ShardTransactionService final : public v1::ShardTransactions::CallbackServ
   const Core& core_;
 };
 
+// All changes that count up to this time have been applied. That of a prepared change is not known yet, but it is later than
+// its entry.
+uint64_t RecordedUntil(const Core& core) {
+  uint64_t first_open = core.applier->recent_changes().applied_time();
+  const std::shared_ptr<const PreparedList> all = core.applier->locks().All();
+  for (const SharedPrepared& prepared : *all) first_open = std::min(first_open, prepared->time());
+  return std::max<uint64_t>(first_open, 1) - 1;
+}
+
 // It names no collection, and needs one page with all changes after the horizon.
 absl::StatusOr<v1::ChunkHistory> ExportToOlderShard(const Core& core, v1::ReadHistoryRequest request) {
   const std::shared_ptr<const Ownership> ownership = core.applier->View();
@@ -58,11 +67,13 @@ absl::StatusOr<v1::ChunkHistory> ExportToOlderShard(const Core& core, v1::ReadHi
 }  // namespace
 
 absl::StatusOr<v1::ChunkHistory> ReadHistory(const Core& core, const v1::ReadHistoryRequest& request) {
+  if (request.for_peer()) return core.applier->history().ExportToPeer(request);
   TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
   // A replica that has lost its leadership may not know it yet.
   if (core.store->AppliedPosition() < Position(request.fence()))
     return Unavailable("this replica has not applied the fence");
-  return request.collection_id() != 0 ? core.applier->history().Export(request) : ExportToOlderShard(core, request);
+  if (request.collection_id() == 0) return ExportToOlderShard(core, request);
+  return core.applier->history().Export(request, RecordedUntil(core));
 }
 
 std::unique_ptr<grpc::Service> MakeTransactionService(const Core* core) {

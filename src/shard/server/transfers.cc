@@ -49,6 +49,9 @@ void Transfers::MakeImports(const LocalReplica* replica, rpc::ChannelPool* pool)
   options.host.replay = std::bind_front(&ReadPath::Replay, &host->reads());
   options.host.shard = host->core().shard;
   options.host.take_over_locks = std::bind_front(&TransactionPath::TakeOverLocks, host->core().transactions);
+  options.host.lacks_old_versions = [applier = host->core().applier](const OwnedChunk& chunk) {
+    return applier->history().IsBehindImport(chunk.collection, chunk.range, applier->IndexesOf(chunk.copy).get());
+  };
   imports_ = std::make_unique<ImportManager>(std::move(options));
 }
 

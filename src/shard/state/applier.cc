@@ -9,6 +9,7 @@
 #include "document/work_meter.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/state_records.h"
+#include "shard/history/imports.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -39,7 +40,7 @@ absl::Status Applier::Load() {
   TERRANE_ASSIGN_OR_RETURN(hybrid_time_, LoadHybridTime(*view));
   saved_hybrid_time_ = hybrid_time_;
   hybrid_->ObserveOwn(hybrid_time_);
-  history_.Miss(hybrid_time_);
+  history_.Begin(view->AppliedPosition(), hybrid_time_);
   recent_changes_.Forget(hybrid_time_);
   written_until_ = hybrid_time_;
   ownership_.TakeChanges();
@@ -59,6 +60,7 @@ absl::Status Applier::Load() {
   }
   obstacles_ = {};
   TERRANE_RETURN_IF_ERROR(pending_segments_.Load(*view));
+  history_.SetImports(ImportsOf(ownership_, options_.shard, level));
   Publish();
   ScheduleDrops();
   return absl::OkStatus();
@@ -151,7 +153,7 @@ absl::Status Applier::ApplyInTurn(Position position, EntryEffects* effects, Appl
       !entry.expire_retries().buckets().empty() || (entry.has_write() && !effects->is_computed)) {
     TERRANE_RETURN_IF_ERROR(Commit(before));
   }
-  const EntryTimes times{entry.hybrid_time(), entry.write().later_times()};
+  const EntryTimes times = EntryTimes::Of(entry.hybrid_time(), entry);
   hybrid_time_ = std::max(hybrid_time_, times.last());
   entry_time_ = std::max(entry_time_, times.last());
   hybrid_->ObserveOwn(entry_time_);
@@ -207,6 +209,7 @@ bool Applier::LookAhead(std::span<const CommittedEntry> batch) {
 
 absl::Status Applier::Commit(Position applied) {
   if (applied <= store_->AppliedPosition()) return absl::OkStatus();
+  history_.NoteRecorded(applied);
   const bool visible =
       SaveOwnership(&ownership_, batch_.get(), feature_level() >= kPlacementLevel ? &chunk_records_ : nullptr);
   const bool indexes_changed = indexes_.Save(ownership_, batch_.get());

@@ -40,6 +40,7 @@
 #include "shard/state/fsync_locks.h"
 #include "shard/state/indexes.h"
 #include "shard/state/kept_views.h"
+#include "shard/state/key_changes.h"
 #include "shard/state/locks.h"
 #include "shard/state/obstacles.h"
 #include "shard/state/pending_segments.h"
@@ -90,6 +91,7 @@ class Applier : public replication::StateMachine {
   const PendingSegments& pending_segments() const { return pending_segments_; }
   KeptViews& kept_views() { return kept_views_; }
   History& history() { return history_; }
+  const KeyChanges& key_changes() const { return key_changes_; }
   Locks& locks() { return locks_; }
   const RefusedCommits& refused_commits() const { return refused_commits_; }
   // No later entry has taken a chunk from this shard. It grows before View() or the store show the loss.
@@ -243,6 +245,7 @@ class Applier : public replication::StateMachine {
   const size_t disk_threads_ = static_cast<size_t>(ThreadsForTheDisk());
   std::atomic<uint32_t> store_format_{1};
   History history_{store_, options_.history};
+  KeyChanges key_changes_;
   Locks locks_;
   RefusedCommits refused_commits_;
   std::atomic<uint64_t> last_departure_{0};

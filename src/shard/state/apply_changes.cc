@@ -85,8 +85,9 @@ absl::Status Applier::ApplyWrite(Position position, EntryEffects* effects, Apply
 }
 
 absl::Status Applier::WriteEntryEffects(Position position, EntryEffects* effects) {
-  const uint32_t later = effects->entry.write().later_times();
-  TERRANE_RETURN_IF_ERROR(RecordHistory(effects->changes, {entry_time_ - later, later}));
+  EntryTimes times = EntryTimes::Of(0, effects->entry);
+  times.first = entry_time_ - times.span;
+  TERRANE_RETURN_IF_ERROR(RecordHistory(effects->changes, times));
   WriteChanges(effects->changes);
   WriteOplog(position, effects->entry.hybrid_time(), &effects->oplog, effects->oplog_subject);
   return absl::OkStatus();
@@ -159,16 +160,20 @@ absl::Status Applier::RecordHistory(std::span<ChangeEffect> changes, EntryTimes 
     const size_t earlier =
         changes.size() == 1 ? i
                             : std::exchange(last_changes.try_emplace({effect.copy.value(), place}, i).first->second, i);
-    if (earlier != i && times.OfChange(earlier) == times.OfChange(i)) continue;
+    const uint64_t time = times.OfChange(i, change);
+    if (earlier != i && times.OfChange(earlier, *changes[earlier].change) == time) continue;
     if (effect.had_document && !effect.old && earlier != i) {
       effect.old = changes[earlier].change->document();
     } else if (effect.had_document && !effect.old) {
       TERRANE_ASSIGN_OR_RETURN(effect.old, batch_->GetDocument(effect.copy, place.first, place.second));
     }
     if (chunk == nullptr || chunk->copy != effect.copy) chunk = std::as_const(ownership_).At(effect.copy, place.first);
-    history_.Record(
-        {chunk->collection, change.shard_key(), change.id(), times.OfChange(i), std::move(effect.old).value_or("")},
-        entry_time_);
+    if (!change.moved_to().empty() && effect.had_document) {
+      const uint64_t now = std::max(entry_time_, HybridSpan(hybrid_->Present()));
+      key_changes_.Add({chunk->collection, change.shard_key(), change.moved_to(), change.id(), time, now});
+    }
+    history_.Record({chunk->collection, change.shard_key(), change.id(), time, std::move(effect.old).value_or("")},
+                    entry_time_);
   }
   return absl::OkStatus();
 }

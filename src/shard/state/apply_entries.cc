@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/state_records.h"
+#include "shard/history/imports.h"
 #include "shard/state/applier.h"
 #include "storage/segment.h"
 
@@ -97,6 +98,7 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
       break;
     case v1::ShardEntry::kPrepareCopy:
       Answer(ownership_.ApplyPrepare(entry->prepare_copy(), position), entry->prepare_copy().move(), result);
+      history_.SetImports(ImportsOf(ownership_, options_.shard, feature_level()));
       break;
     case v1::ShardEntry::kBeginRangeRepair:
       Answer(ownership_.ApplyBeginRepair(entry->begin_range_repair(), position), entry->begin_range_repair().move(),
@@ -113,6 +115,7 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
       break;
     case v1::ShardEntry::kDropCopy:
       ApplyDropCopy(position, entry->drop_copy(), result);
+      if (!history_.Imports().empty()) history_.SetImports(ImportsOf(ownership_, options_.shard, feature_level()));
       break;
     case v1::ShardEntry::kRecertify:
       Answer(ownership_.ApplyRecertify(entry->recertify(), position), result);
@@ -217,8 +220,10 @@ void Applier::NoteArrival(const v1::CompleteEntry& entry) {
   const OwnedChunk& chunk = *ownership_.FindImport(CopyId(entry.copy_id()), MigrationId(entry.move().migration_id()));
   if (chunk.import && chunk.import->source == options_.shard) return;
   std::optional<Arrivals::Source> source;
-  if (chunk.import && feature_level() >= kPrepareLevel)
-    source = Arrivals::Source{chunk.import->source, chunk.import->source_copy, Position(entry.fence())};
+  if (chunk.import && feature_level() >= kPrepareLevel) {
+    source = Arrivals::Source{chunk.import->source, chunk.import->source_copy, Position(entry.fence()),
+                              feature_level() >= kVersion03Level};
+  }
   history_.NoteArrival(chunk.collection, chunk.range, entry_time_, std::move(source));
 }
 

@@ -97,7 +97,8 @@ absl::Status Applier::ApplyResolve(Position position, EntryEffects* effects) {
   }
   TERRANE_RETURN_IF_ERROR(ComputeNow(position, all));
   AddUniqueNames(indexes_, all, &effects->names);
-  TERRANE_RETURN_IF_ERROR(RecordHistory(all, {oplog.commit_time()}));
+  const EntryTimes times = EntryTimes::OfCommit(oplog.commit_time(), oplog.parts());
+  TERRANE_RETURN_IF_ERROR(RecordHistory(all, times));
   WriteChanges(all);
   for (const ChangeEffect& effect : all) {
     effects->names.push_back(effect.name);
@@ -114,6 +115,7 @@ absl::Status Applier::ApplyResolve(Position position, EntryEffects* effects) {
   v1::LateResolves::Late& added = *entries.Add();
   added.set_commit_time(oplog.commit_time());
   added.set_position(position.value());
+  added.set_longest_delay(static_cast<uint32_t>(times.span));
   batch_->PutState(kLateResolvesRecord, late.SerializeAsString());
   return absl::OkStatus();
 }

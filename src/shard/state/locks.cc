@@ -11,6 +11,7 @@ void Locks::Publish(PreparedList list) {
     MutexLock lock(mutex_);
     list_.swap(shared);
     any_.store(!list_->empty(), std::memory_order_release);
+    if (FindPrepared(*list_, [](const Prepared& one) { return one.entry().piece() > 0; })) ++changes_of_large_commits_;
     for (auto next = waiters_.begin(); next != waiters_.end();) {
       Waiter& waiter = next->second;
       if (std::ranges::find(*list_, waiter.blocker) == list_->end())

@@ -26,6 +26,8 @@ class Locks {
 
   // Cheap.
   bool Any() const { return any_.load(std::memory_order_acquire); }
+  // Grows whenever the list changes while it has a commit with several pieces.
+  uint64_t changes_of_large_commits() const { return changes_of_large_commits_.load(); }
   // The oldest first.
   std::shared_ptr<const PreparedList> All() const;
   // The oldest one for which `holds` is true; null: there is none.
@@ -48,6 +50,7 @@ class Locks {
   void GiveUp(uint64_t number);
 
   std::atomic<bool> any_{false};
+  std::atomic<uint64_t> changes_of_large_commits_{0};
   mutable Mutex mutex_;
   std::shared_ptr<const PreparedList> list_ ABSL_GUARDED_BY(mutex_) = std::make_shared<const PreparedList>();
   std::map<uint64_t, Waiter> waiters_ ABSL_GUARDED_BY(mutex_);  // in the order of their arrival

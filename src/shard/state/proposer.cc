@@ -38,13 +38,6 @@ bool AllWrites(const v1::ShardEntry& entry, Condition holds) {
   return (entry.has_transaction() || entry.has_prepare()) && std::all_of(parts.begin(), parts.end(), holds);
 }
 
-template <typename Condition>
-bool AnyWrite(const v1::ShardEntry& entry, Condition holds) {
-  if (entry.has_write()) return holds(entry.write());
-  const auto& parts = entry.has_prepare() ? entry.prepare().parts() : entry.transaction().parts();
-  return std::any_of(parts.begin(), parts.end(), holds);
-}
-
 }  // namespace
 
 absl::StatusOr<Term> Proposer::ServingTerm() const {
@@ -99,9 +92,18 @@ absl::Status Proposer::CheckKnows(uint32_t feature_level, std::string_view what)
                             ": run `terrane upgrade finish` when all processes have the new version");
 }
 
+void Proposer::SetLaterTimes(TimeLane lane, v1::WriteEntry* write) {
+  if (!Knows(kVersion02Level)) return;
+  write->set_later_times(static_cast<uint32_t>(write->changes_size() - 1));
+  if (lane.step == 1 || !Knows(kVersion03Level)) return;
+  // Shards pass their times on. So the bulks of many could use up a millisecond faster than it passes.
+  constexpr uint32_t kHarmlessStep = 8;
+  if (lane.step <= kHarmlessStep || hybrid_->Ahead(hybrid_->Latest()) <= HybridClock::kClientAhead)
+    write->set_time_step(lane.step);
+}
+
 void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(ProposeResult)> done,
-                       replication::ReplicatedLog::Early early, ValidatorChanges::Epoch validated,
-                       uint64_t* entry_time) {
+                       replication::ReplicatedLog::Early early, ValidatorChanges::Epoch validated, EntryTimes* times) {
   if (!Knows(LevelOf(entry))) {
     ProposeResult refused;
     refused.term = term;
@@ -111,8 +113,9 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
     return done(std::move(refused));
   }
   entry.clear_hybrid_time();
-  if (entry.write().changes_size() > 1 && Knows(kVersion02Level))
-    entry.mutable_write()->set_later_times(static_cast<uint32_t>(entry.write().changes_size() - 1));
+  const TimeLane lane = lane_;
+  if (entry.write().changes_size() > 1) SetLaterTimes(lane, entry.mutable_write());
+  const uint64_t span = EntryTimes::Of(0, entry).span;
   std::string bytes;
   bytes.reserve(entry.ByteSizeLong() + 12);
   entry.AppendToString(&bytes);
@@ -120,7 +123,7 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   const auto certain = [this](const v1::WriteEntry& write) { return !MayBeRefused(write) && Serves(write); };
   const bool changes_gate = !entry.has_reserve_time() && !entry.has_resolve() && !AllWrites(entry, served);
   // The next write of these documents must count later than the commit, however far ahead its time is.
-  if (entry.has_resolve()) hybrid_->ObserveOwn(entry.resolve().commit_time());
+  if (entry.has_resolve()) hybrid_->ObserveOwn(entry.resolve().commit_time() + entry.resolve().longest_delay());
   std::lock_guard lock(order_);
   const auto is_outdated = [&](const v1::WriteEntry& write) {
     return validator_changes_.ChangedAfter(CopyId(write.copy_id()), validated);
@@ -140,21 +143,11 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
       done(std::move(result));
     };
   }
-  const uint64_t time = hybrid_->Next();
+  const uint64_t time = hybrid_->Next(lane, span);
   AppendHybridTime(time, &bytes);
-  const uint64_t last_time = time + entry.write().later_times();
-  if (last_time != time) hybrid_->ObserveOwn(last_time);
-  if (entry_time != nullptr) *entry_time = last_time;
+  const uint64_t last_time = time + span;
+  if (times != nullptr) *times = EntryTimes::Of(time, entry);
   if (!entry.has_reserve_time()) proposed_until_.store(last_time, std::memory_order_release);
-  if (entry.has_reserve_time()) {
-    reserved_until_ = std::max(reserved_until_, entry.reserve_time().until());
-  } else if (time <= reserved_until_) {
-    in_flight_.Begin(time);
-    done = [this, time, done = std::move(done)](ProposeResult result) {
-      done(std::move(result));
-      if (in_flight_.End(time)) log()->Hurry();
-    };
-  }
   if (changes_gate) {
     ++gate_changes_;
     done = [this, done = std::move(done)](ProposeResult result) {
@@ -165,6 +158,13 @@ void Proposer::Propose(Term term, v1::ShardEntry entry, std::function<void(Propo
   } else if (early.tell && (gate_changes_ > 0 || !AllWrites(entry, certain))) {
     // Check gate_changes_ before the view: an entry is counted until its effect is in the view.
     early = {};
+  }
+  if (!entry.has_reserve_time()) {
+    in_flight_.Begin(time, EntriesInFlight::Entry::Of(&entry));
+    done = [this, time, done = std::move(done)](ProposeResult result) {
+      done(std::move(result));
+      if (in_flight_.End(time)) log()->Hurry();
+    };
   }
   log()->Propose(term, std::move(bytes), std::move(done), std::move(early));
 }

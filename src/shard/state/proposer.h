@@ -17,7 +17,7 @@
 #include "migration/ownership/ownership.h"
 #include "raft/replication/replicated_log.h"
 #include "shard/state/applier.h"
-#include "shard/state/times_in_flight.h"
+#include "shard/state/entries_in_flight.h"
 #include "shard/state/validator_changes.h"
 #include "shard/state/write_holds.h"
 #include "terrane/v1/shard_log.pb.h"
@@ -70,8 +70,9 @@ class Proposer {
   // get later times. kFailedPrecondition: `asked` is too far ahead of this replica's clock.
   absl::StatusOr<uint64_t> ReadTime(uint64_t asked);
   // False: all entries up to `time` are applied. Otherwise calls `then` on the apply thread when they are, or when this
-  // replica no longer leads. The time must be reserved in this term (time_reservation.h).
+  // replica no longer leads.
   bool AwaitUpTo(uint64_t time, std::function<void()> then);
+  const EntriesInFlight& in_flight() const { return in_flight_; }
   // No write that this shard has acknowledged has a later time.
   uint64_t WrittenUntil() const { return std::max(proposed_until_.load(), applier_->written_until()); }
   // Whether an entry such as a fence is proposed, but not applied yet.
@@ -86,8 +87,10 @@ class Proposer {
   // See HybridClock::Present.
   WallTime Present() { return hybrid_->Present(); }
 
+  // The metadata service has named the shard's lane. Entries and documents get their times from it.
+  void SetLane(TimeLane lane) { lane_ = lane; }
   // A time for a document. Its entry gets a later one, so later leaders and owners go on from there.
-  uint64_t NextTime() { return hybrid_->Next(); }
+  uint64_t NextTime() { return hybrid_->Next(lane_); }
   // A write takes it before it looks at a validator, and passes it to Propose.
   ValidatorChanges::Epoch ValidatorEpoch() const { return validator_changes_.Now(); }
   // A global index that begins FILLING counts as a validator, because only the leader checks for it too.
@@ -101,10 +104,10 @@ class Proposer {
   //
   // A write ends with kNotInLog if its collection gets a validator after `validated`. The proxy then sends it again.
   // So does a change of documents that WriteHolds does not admit.
-  // `entry_time` gets the time of the last change before `early` or `done` is called. It may be null.
+  // `times` gets those of the changes before `early` or `done` is called. It may be null.
   void Propose(Term term, terrane::v1::ShardEntry entry, std::function<void(replication::ProposeResult)> done,
                replication::ReplicatedLog::Early early = {},
-               ValidatorChanges::Epoch validated = ValidatorChanges::kLatest, uint64_t* entry_time = nullptr);
+               ValidatorChanges::Epoch validated = ValidatorChanges::kLatest, EntryTimes* times = nullptr);
 
   // Proposes an entry that changes the ownership, in the current term. Calls `done` once, on the apply thread or during
   // this call, with the result, which may be a refusal, or with the log's error as StatusOf() returns it. Does not
@@ -120,6 +123,8 @@ class Proposer {
   absl::Status StatusOf(const replication::ProposeResult& result) const;
 
  private:
+  // Gives each change of a plain write a time of its own.
+  void SetLaterTimes(TimeLane lane, terrane::v1::WriteEntry* write);
   absl::Status NotInLog(const absl::Status& why) const;
   // Whether the gate, by what is applied, serves all keys of the write, and the write has the recorded token. Recorded
   // tokens never decrease, so such a write does not change the gate's answers, whatever entries come before it.
@@ -132,6 +137,7 @@ class Proposer {
   const Applier* const applier_;
   const LeaderEndpoint leader_endpoint_;
   std::atomic<replication::ReplicatedLog*> log_{nullptr};
+  std::atomic<TimeLane> lane_{TimeLane()};
   std::atomic<bool> admitted_{true};
   std::atomic<bool> clock_is_ahead_{false};
   std::atomic<uint32_t> cluster_level_{0};  // 0: not heard yet
@@ -140,11 +146,8 @@ class Proposer {
   // only under order_; decreased after the ownership is published. A new leader begins with 0, because it has applied
   // all entries of older terms.
   std::atomic<int64_t> gate_changes_{0};
-  // in_flight_ has the entries up to this time. No transaction reads at a later time before another reservation is applied,
-  // and with it all entries before it. Guarded by order_.
-  uint64_t reserved_until_ = 0;
   std::atomic<uint64_t> proposed_until_{0};  // the time of the last entry that is no reservation
-  TimesInFlight in_flight_;
+  EntriesInFlight in_flight_;
   WriteHolds holds_;
   ValidatorChanges validator_changes_;  // guarded by order_, as far as it needs a lock
 };

@@ -117,6 +117,13 @@ class Rekeyer {
     change->set_id(id.data(), id.size());
     if (!document.empty()) change->set_document(document.data(), document.size());
     if (!retry.empty()) change->set_retry(retry.data(), retry.size());
+    // A write of many documents begins again in the new collection, which lacks the records under former keys.
+    if (v1::RetryRecord record;
+        record.ParseFromString(change->retry()) && (record.carried() || record.follows() != 0)) {
+      record.clear_carried();
+      record.clear_follows();
+      change->set_retry(record.SerializeAsString());
+    }
     bytes_ += static_cast<int64_t>(key.size() + id.size() + document.size() + retry.size());
     return change;
   }

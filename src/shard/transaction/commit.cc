@@ -88,7 +88,7 @@ class CommitOperation : public TransactionWrite {
       if (const auto* time = std::any_cast<uint64_t>(&results[0].value))
         self->response_.mutable_outcome()->mutable_prepared()->set_commit_time(*time);
       if (self->core_.proposer->StatusOf(results[0]).ok()) {
-        self->response_.set_write_time(self->entry_time_);
+        self->response_.set_write_time(self->entry_times_.last());
         self->EndLocks();
       }
       self->End(self->ForTransaction(self->core_.proposer->StatusOf(results[0])));

@@ -19,13 +19,14 @@ OtherShards::OtherShards(MetadataLink* metadata, rpc::ChannelPool* pool) : metad
 OtherShards::~OtherShards() = default;
 
 template <typename Response, typename Request, typename Method>
-absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, Method method, const Request& request) {
+absl::StatusOr<Response> OtherShards::Call(const v1::FindShardResponse& shard, Method method, const Request& request,
+                                           const std::string& replica) {
   const std::string& name = shard.route().shard();
   if (shard.endpoints().empty()) return Unavailable("no endpoint of shard ", name, " is known");
   const std::vector<std::string> endpoints(shard.endpoints().begin(), shard.endpoints().end());
   MutexLock lock(mutex_);
   if (cancelled_) return absl::CancelledError("this replica is stopping");
-  std::unique_ptr<rpc::LeaderClient>& known = clients_[name];
+  std::unique_ptr<rpc::LeaderClient>& known = clients_[replica.empty() ? name : StrCat(name, " at ", replica)];
   if (known == nullptr) known = std::make_unique<rpc::LeaderClient>(pool_, endpoints, "shard " + name, name);
   rpc::LeaderClient& client = *known;
   lock.unlock();
@@ -70,6 +71,15 @@ absl::StatusOr<v1::ChunkHistory> OtherShards::ReadHistory(const std::string& sha
                                                           const v1::ReadHistoryRequest& request) {
   TERRANE_ASSIGN_OR_RETURN(const v1::FindShardResponse found, FindByName(shard));
   return Call<v1::ChunkHistory>(found, &v1::ShardTransactions::Stub::ReadHistory, request);
+}
+
+absl::StatusOr<v1::ChunkHistory> OtherShards::ReadHistoryOfReplica(const std::string& shard,
+                                                                   const std::string& endpoint,
+                                                                   const v1::ReadHistoryRequest& request) {
+  v1::FindShardResponse found;
+  found.mutable_route()->set_shard(shard);
+  found.add_endpoints(endpoint);
+  return Call<v1::ChunkHistory>(found, &v1::ShardTransactions::Stub::ReadHistory, request, endpoint);
 }
 
 void OtherShards::Cancel() {

@@ -31,18 +31,21 @@ class OtherShards {
   absl::StatusOr<terrane::v1::ListPreparedResponse> ListPrepared(const std::string& shard);
   absl::StatusOr<terrane::v1::ChunkHistory> ReadHistory(const std::string& shard,
                                                         const terrane::v1::ReadHistoryRequest& request);
+  absl::StatusOr<terrane::v1::ChunkHistory> ReadHistoryOfReplica(const std::string& shard, const std::string& endpoint,
+                                                                 const terrane::v1::ReadHistoryRequest& request);
   // Ends running and later calls soon, also those of the MetadataLink.
   void Cancel();
 
  private:
   absl::StatusOr<terrane::v1::FindShardResponse> FindByName(const std::string& shard);
   template <typename Response, typename Request, typename Method>
-  absl::StatusOr<Response> Call(const terrane::v1::FindShardResponse& shard, Method method, const Request& request);
+  absl::StatusOr<Response> Call(const terrane::v1::FindShardResponse& shard, Method method, const Request& request,
+                                const std::string& replica = "");
 
   MetadataLink& metadata_;
   rpc::ChannelPool* const pool_;
   Mutex mutex_;
-  // By shard. A client is never removed.
+  // By shard, and by endpoint if it is for one replica. A client is never removed.
   std::map<std::string, std::unique_ptr<rpc::LeaderClient>> clients_ ABSL_GUARDED_BY(mutex_);
   bool cancelled_ ABSL_GUARDED_BY(mutex_) = false;
 };

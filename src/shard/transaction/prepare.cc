@@ -90,8 +90,12 @@ void TransactionPath::ResolveAll(const v1::ResolveEntry& resolve, DoneCallback d
   v1::ShardEntry entry;
   *entry.mutable_resolve() = resolve;
   const auto is_piece = [attempt = resolve.attempt()](const Prepared& one) { return one.Is(attempt); };
-  auto applied = [this, resolve, is_piece, first = core_->applier->locks().Find(is_piece),
-                  done = std::move(done)](const absl::StatusOr<EntryResult>& result) {
+  const SharedPrepared first = core_->applier->locks().Find(is_piece);
+  if (first != nullptr) {
+    const EntryTimes times = EntryTimes::OfCommit(resolve.commit_time(), first->entry().parts());
+    entry.mutable_resolve()->set_longest_delay(static_cast<uint32_t>(times.span));
+  }
+  auto applied = [this, resolve, is_piece, first, done = std::move(done)](const absl::StatusOr<EntryResult>& result) {
     // One piece after the other, so that other writes get their turns.
     if (result.ok() && core_->applier->locks().Find(is_piece) != nullptr) {
       if (!core_->executor->Post([this, resolve, done] { ResolveAll(resolve, done); }))

@@ -67,6 +67,11 @@ class TransactionPath {
   std::chrono::milliseconds LengthOfSnapshot(bool only_reads) const {
     return only_reads ? core_->snapshot_lifetime : kTransactionLifetime;
   }
+  // After OK, no leader will propose another entry up to `time`. Mostly that needs no entry, and `done` is called during
+  // this call; otherwise on a worker (time_promise.cc).
+  void PromiseTime(uint64_t time, DoneCallback done);
+  // Without an entry, a promise reaches at most so far ahead of the clock. A process that starts begins after that.
+  static constexpr std::chrono::milliseconds kPromisedAhead{50};
   // After OK, the store has all entries up to `time`, and no leader will log another one. `done` must not block.
   void CloseTime(uint64_t time, DoneCallback done);
 

@@ -62,6 +62,33 @@ TEST_F(MoveServiceTest, StepsDoNotWaitBehindWhatIsSlow) {
   (*server)->Shutdown(std::chrono::seconds(1));
 }
 
+TEST_F(MoveServiceTest, PassesOnTheTimeOfTheLastRead) {
+  Executor steps("steps", 1);
+  Splitter splitter(&host_->core());
+  LookedAt imports;
+  auto move = MakeMoveService(&host_->core(), &splitter, &imports, &steps, &steps);
+  auto server = rpc::Server::Start({.address = "127.0.0.1:0"}, {move.get()});
+  ASSERT_TRUE(server.ok()) << server.status();
+  rpc::ChannelPool pool;
+  const auto moves = v1::ShardMove::NewStub(pool.Get((*server)->address()));
+  v1::ShardEntry raise;
+  raise.mutable_raise_level()->set_level(kFeatureLevel);
+  Propose(raise);
+  const auto complete = [&](uint64_t after_time) -> absl::StatusOr<uint64_t> {
+    v1::CompleteStep step;
+    step.set_after_time(after_time);
+    v1::StepResponse answer;
+    grpc::ClientContext context;
+    TERRANE_RETURN_IF_ERROR(rpc::FromGrpc(moves->Complete(&context, step, &answer)));
+    return answer.time();
+  };
+  const uint64_t read = HybridSpan(host_->proposer().Present() + HybridClock::kMaxAhead);
+  ASSERT_EQ(complete(read).status(), absl::OkStatus());
+  EXPECT_GT(complete(0).value(), read);
+  EXPECT_EQ(rpc::ReasonOf(complete(read + HybridSpan(std::chrono::hours(1))).status()), v1::ErrorDetail::CLOCK_AHEAD);
+  (*server)->Shutdown(std::chrono::seconds(1));
+}
+
 // Somebody else's idea of the map is an answer, not the end of the process.
 TEST_F(MoveServiceTest, APartOfAChunkIsNoChunkToSplit) {
   CreateWholeChunk();
