@@ -6,9 +6,9 @@
 #include "common/base/status.h"
 #include "proxy/adapters/api_writes.h"
 #include "proxy/pipeline/distinct_pipeline.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/collected_stream.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/read/view_reads.h"
 #include "proxy/route/replaced.h"
 #include "proxy/write/list_run.h"
 
@@ -18,43 +18,7 @@ namespace {
 using frames::Call;
 using frames::Done;
 
-// Takes all pages of a stream for one answer, up to a limit.
-class Gathering final : public FindStream {
- public:
-  Gathering(const Call* call, v1::DocumentFormat format, v1::DistinctResponse* response, Done done)
-      : call_(*call), format_(format), response_(*response), done_(std::move(done)) {}
-  const Call& call() const override { return call_; }
-  void WriteThen(FoundPage page, std::function<void(bool)> then) override { then(Take(&page)); }
-  void WriteAndFinish(FoundPage page, absl::Status status) override {
-    if (status.ok()) Take(&page);
-    Finish(std::move(status));
-  }
-  void Finish(absl::Status status) override {
-    if (bytes_ > kMostBytes) {
-      status = absl::ResourceExhaustedError(StrCat("the values of the field have more than ", kMostBytes >> 20,
-                                                   " MiB; use an aggregation with $group, which streams them"));
-    }
-    if (!status.ok()) response_.Clear();
-    done_(std::move(status));
-  }
-
- private:
-  static constexpr size_t kMostBytes = 16 << 20;
-  bool Take(FoundPage* page) {
-    for (const std::string_view value : page->documents) {
-      bytes_ += value.size();
-      if (bytes_ > kMostBytes) return false;
-      *response_.add_values() = InFormat(format_, std::string(value));
-    }
-    return true;
-  }
-
-  const Call& call_;
-  const v1::DocumentFormat format_;
-  v1::DistinctResponse& response_;
-  const Done done_;
-  size_t bytes_ = 0;
-};
+constexpr size_t kMostBytesOfValues = 16 << 20;
 
 // Runs a statement, and runs it again if its name has got another meaning, as after a resharding or a rename.
 // Writes do that by themselves.
@@ -81,6 +45,9 @@ class EndingStream final : public FindStream {
     status.ok() ? to_->WriteAndFinish(std::move(page), std::move(status)) : Finish(std::move(status));
   }
   void Finish(absl::Status status) override { done_(std::move(status)); }
+  std::optional<Demand> FirstDemand() override { return to_->FirstDemand(); }
+  void EndBatch() override { to_->EndBatch(); }
+  void WhenWanted(std::function<void(std::optional<Demand>)> then) override { to_->WhenWanted(std::move(then)); }
 
  private:
   const std::shared_ptr<FindStream> to_;
@@ -190,8 +157,17 @@ void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* req
     aggregate.set_pipeline(*pipeline);
     *aggregate.mutable_read() = request->read();
     aggregate.mutable_search()->set_distinct(request->field());
-    auto values = std::make_shared<Gathering>(&call, request->format(), response, std::move(done));
-    RunAggregate(statement, aggregate, std::move(values));
+    auto take = [request, response, done = std::move(done)](absl::Status status, FoundPage& all) {
+      if (all.documents.bytes() > kMostBytesOfValues) {
+        status =
+            absl::ResourceExhaustedError(StrCat("the values of the field have more than ", kMostBytesOfValues >> 20,
+                                                " MiB; use an aggregation with $group, which streams them"));
+      }
+      for (size_t i = 0; status.ok() && i < all.documents.size(); ++i)
+        *response->add_values() = InFormat(request->format(), std::string(all.documents[i]));
+      done(std::move(status));
+    };
+    RunAggregate(statement, aggregate, std::make_shared<CollectedStream>(&call, std::move(take), kMostBytesOfValues));
   });
 }
 
@@ -205,8 +181,7 @@ void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request
 void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
                                Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    if (statement.collection->is_view()) return FindOneByFind(statement, *request, response, std::move(done));
-    RunFindOne(std::move(statement), *request, response, std::move(done));
+    WhenEnded(RunFindOne(std::move(statement), *request, response), std::move(done));
   });
 }
 
@@ -250,8 +225,7 @@ void DocumentHandlers::BulkWrite(const Call& call, const v1::BulkWriteRequest* r
 void DocumentHandlers::Count(const Call& call, const v1::CountRequest* request, v1::CountResponse* response,
                              Done done) const {
   Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    if (statement.collection->is_view()) return CountInView(statement, *request, response, std::move(done));
-    RunCount(std::move(statement), *request, response, std::move(done));
+    WhenEnded(RunCount(std::move(statement), *request, response), std::move(done));
   });
 }
 

@@ -9,10 +9,12 @@
 // After an error the flow is over. Not thread-safe. Waits for nothing but temporary files.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -51,6 +53,8 @@ struct SortedRead {
   std::string projection;        // empty: whole documents
   std::string distinct;          // not empty: only the first document for each value of this field is needed
   bool descending_keys = false;  // where the host keeps ties in the order of their keys: the last one comes first
+  bool is_paced = false;         // the host reads only what the batch needs
+  bool in_key_order = false;     // only with is_paced
 };
 // The source of such a read may end with this error before its first document.
 absl::Status NoOrder();
@@ -59,6 +63,26 @@ absl::Status NoOrder();
 struct View {
   std::string source;  // as FlowHost::Read names it
   Pipeline pipeline;
+};
+
+// What is left of a batch, in documents or bytes.
+struct Allowance {
+  // How much a source takes next from its input, after `taken` for this batch. That grows if later stages drop documents.
+  int64_t Next(int64_t taken) const {
+    return std::max<int64_t>(1, taken < whole ? std::min(left, whole - taken) : std::max(left, taken - whole));
+  }
+
+  int64_t whole = 0;
+  int64_t left = 0;
+};
+
+// For a cursor whose batches must show the writes before them.
+struct Pace {
+  bool only_finds = false;  // other pipelines do better on the shards, and may read ahead
+  uint64_t batch = 0;       // counts from 1
+  uint64_t changes = 0;     // grows with the writes of the cursor's transaction
+  Allowance documents;
+  Allowance bytes;
 };
 
 class FlowHost {
@@ -85,6 +109,8 @@ class FlowHost {
   // How many documents and index entries the shards have examined for the pages that the flow has asked for. Only for
   // choosing the cheaper of two ways to the same results.
   virtual int64_t Examined() const { return 0; }
+  // Null: the flow may read ahead.
+  virtual const Pace* pace() const { return nullptr; }
   // Asked now and then. True: Pull returns kWaiting soon, so that the thread can do other work.
   virtual bool WantsPause() = 0;
 };

@@ -54,6 +54,7 @@ class GraphSource final : public Source {
     if (walk_.document.empty()) {
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, input_->Pull(document));
       if (pulled != Pulled::kDocument) return pulled;
+      if (state_.HasChanged(&changes_)) Forget();
       TERRANE_RETURN_IF_ERROR(Annotate(Begin(*document), step_.label));
     }
     while (!walk_.next.empty()) {
@@ -65,10 +66,7 @@ class GraphSource final : public Source {
     *document = WithField(walk_.document, plan_.joined_path, Value(Type::kArray, walk_.results.Finish()));
     walk_ = Walk();
     walk_memory_.Set(0);
-    if (known_memory_.bytes() > state_.run.max_memory_bytes / kPartForGraph) {
-      known_.clear();
-      known_memory_.Set(0);
-    }
+    if (known_memory_.bytes() > state_.run.max_memory_bytes / kPartForGraph) Forget();
     TERRANE_RETURN_IF_ERROR(Annotate(CheckLevels(*document), step_.label));
     return Pulled::kDocument;
   }
@@ -87,6 +85,11 @@ class GraphSource final : public Source {
     document::ArrayBuilder results;
   };
   using Matches = absl::flat_hash_map<std::string, std::vector<std::shared_ptr<const std::string>>>;
+
+  void Forget() {
+    known_.clear();
+    known_memory_.Set(0);
+  }
 
   absl::Status Begin(std::string_view document) {
     walk_.document = document;
@@ -181,6 +184,7 @@ class GraphSource final : public Source {
   Matches coming_;  // of search_
   Matches known_;
   HeldMemory known_memory_;
+  uint64_t changes_ = 0;  // as in Pace
 };
 
 std::unique_ptr<Source> GraphPlan::MakeSource(const Step& step, FlowState* state, std::unique_ptr<Source> input) const {

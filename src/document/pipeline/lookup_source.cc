@@ -55,6 +55,8 @@ class LookupSource final : public Source {
         known_memory_(&state->run) {}
 
   absl::StatusOr<Pulled> Pull(std::string* document) override {
+    if (coming_results_ == nullptr && state_.HasChanged(&changes_))
+      TERRANE_RETURN_IF_ERROR(Annotate(Forget(), step_.label));
     if (is_gathering_) {
       TERRANE_ASSIGN_OR_RETURN(const bool gathered, Gather());
       if (!gathered) return Pulled::kWaiting;
@@ -73,10 +75,26 @@ class LookupSource final : public Source {
     std::string signature;  // the same for equal searches
   };
 
+  absl::Status Forget() {
+    known_.clear();
+    known_memory_.Set(0);
+    coming_candidates_.reset();
+    candidates_.reset();
+    return is_gathering_ ? absl::OkStatus() : AskForCandidates();
+  }
+
+  int64_t SizeOfBatch() {
+    const int64_t most = std::min(next_batch_, batch_limit_);
+    const Pace* const pace = state_.pace();
+    if (pace == nullptr) return most;
+    if (std::exchange(paced_batch_, pace->batch) != pace->batch) gathered_ = 0;
+    return std::min(most, pace->documents.Next(gathered_));
+  }
+
   // The functions that return a bool return false if they must wait.
   absl::StatusOr<bool> Gather() {
-    while (input_ != nullptr && static_cast<int64_t>(batch_.size()) < std::min(next_batch_, batch_limit_) &&
-           batch_memory_.bytes() < kLookupBatchBytes) {
+    const int64_t size = SizeOfBatch();
+    while (input_ != nullptr && std::ssize(batch_) < size && batch_memory_.bytes() < kLookupBatchBytes) {
       std::string document;
       TERRANE_ASSIGN_OR_RETURN(const Pulled pulled, input_->Pull(&document));
       if (pulled == Pulled::kWaiting) return false;
@@ -84,6 +102,7 @@ class LookupSource final : public Source {
       if (pulled == Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Annotate(AddToBatch(std::move(document)), step_.label));
     }
     is_gathering_ = false;
+    gathered_ += std::ssize(batch_);
     next_batch_ = std::min(4 * next_batch_, kLookupBatchDocuments);
     TERRANE_RETURN_IF_ERROR(Annotate(AskForCandidates(), step_.label));
     return true;
@@ -265,6 +284,9 @@ class LookupSource final : public Source {
   bool is_gathering_ = true;
   int64_t next_batch_;
   int64_t batch_limit_ = kLookupBatchDocuments;
+  uint64_t changes_ = 0;  // this field and the next: as in Pace
+  uint64_t paced_batch_ = 0;
+  int64_t gathered_ = 0;  // for that batch
   std::deque<Waiting> batch_;
   HeldMemory batch_memory_;
   std::optional<LookupCandidates> candidates_;

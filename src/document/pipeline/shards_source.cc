@@ -53,37 +53,35 @@ bool TakesOrderOfIndex(const Pipeline& pipeline, const std::string& collection, 
   return !read->preferred.empty();
 }
 
+// Whether these steps give results before they have all documents.
+bool GiveResultsEarly(std::span<const Step> steps) {
+  return std::ranges::none_of(
+      steps, [](const Step& step) { return step.As<Sort>() != nullptr || step.As<Group>() != nullptr; });
+}
+
 // Lets the shards give the order. If they cannot, the pipeline sorts.
 class ShardsOrder final : public Source {
  public:
-  ShardsOrder(Pipeline whole, std::string collection, std::unique_ptr<Source> rest, FlowState* state)
-      : whole_(std::move(whole)), collection_(std::move(collection)), state_(state), source_(std::move(rest)) {}
+  ShardsOrder(std::unique_ptr<Source> rest, std::function<std::unique_ptr<Source>()> without_order)
+      : without_order_(std::move(without_order)), source_(std::move(rest)) {}
 
   absl::StatusOr<Pulled> Pull(std::string* document) override {
     absl::StatusOr<Pulled> pulled = source_->Pull(document);
     if (!absl::IsUnimplemented(pulled.status()) || !pulled.status().GetPayload(kNoOrder)) return pulled;
-    source_ = OpenInKeyOrder(whole_, collection_, state_);
+    source_ = without_order_();
     return source_->Pull(document);
   }
 
   static constexpr char kNoOrder[] = "terrane/no-order";
 
  private:
-  const Pipeline whole_;
-  const std::string collection_;
-  FlowState* const state_;
+  const std::function<std::unique_ptr<Source>()> without_order_;
   std::unique_ptr<Source> source_;
 };
 
-}  // namespace
-
-absl::Status NoOrder() {
-  absl::Status status = absl::UnimplementedError("no index has the order");
-  status.SetPayload(ShardsOrder::kNoOrder, absl::Cord("1"));
-  return status;
-}
-
-std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
+// A paced read leaves all stages but the first matches to the proxy, so that it can continue after any document.
+std::unique_ptr<Source> OpenInOrder(const Pipeline& pipeline, const std::string& collection, bool may_use_index,
+                                    FlowState* state) {
   const std::span<const Step> steps = pipeline.steps();
   FirstMatches matches = FirstMatchesOf(pipeline);
   const Sort* const sort = matches.steps < steps.size() ? steps[matches.steps].As<Sort>() : nullptr;
@@ -92,10 +90,16 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
                   .keeps_failures = matches.has_expressions,
                   .now_ms = pipeline.now_ms(),
                   .sort = sort != nullptr ? sort->order.ToBson() : ""};
-  if (document::Collation::OfFilter(read.filter) != pipeline.collation() ||
-      (sort == nullptr && !TakesOrderOfIndex(pipeline, collection, *state->host, &read)))
+  if (document::Collation::OfFilter(read.filter) != pipeline.collation())
     return OpenInKeyOrder(pipeline, collection, state);
   std::span<const Step> later = steps.subspan(matches.steps + (sort != nullptr ? 1 : 0));
+  read.is_paced = state->pace() != nullptr && collection.empty() &&
+                  (state->pace()->only_finds ? std::ranges::all_of(later, CostsProxyNothing) : GiveResultsEarly(later));
+  if (!may_use_index || (sort == nullptr && !TakesOrderOfIndex(pipeline, collection, *state->host, &read))) {
+    if (!read.is_paced || sort != nullptr || pipeline.ranked_filter() != nullptr)
+      return OpenInKeyOrder(pipeline, collection, state);
+    read.in_key_order = true;
+  }
   if (!later.empty()) read.distinct = FieldOfFirsts(later[0]);
   if (!matches.has_expressions && !later.empty() && later[0].As<Skip>() != nullptr) {
     read.skip = later[0].As<Skip>()->count;
@@ -110,7 +114,21 @@ std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string
   if (sorted == nullptr) return OpenInKeyOrder(pipeline, collection, state);
   const Pipeline merge = pipeline.WithSteps(std::move(rest));
   state->host->NoteMerge(collection, merge);
-  return std::make_unique<ShardsOrder>(pipeline, collection, PipeThrough(merge, std::move(sorted), state), state);
+  return std::make_unique<ShardsOrder>(PipeThrough(merge, std::move(sorted), state), [pipeline, collection, state] {
+    return OpenInOrder(pipeline, collection, /*may_use_index=*/false, state);
+  });
+}
+
+}  // namespace
+
+absl::Status NoOrder() {
+  absl::Status status = absl::UnimplementedError("no index has the order");
+  status.SetPayload(ShardsOrder::kNoOrder, absl::Cord("1"));
+  return status;
+}
+
+std::unique_ptr<Source> OpenOnShards(const Pipeline& pipeline, const std::string& collection, FlowState* state) {
+  return OpenInOrder(pipeline, collection, /*may_use_index=*/true, state);
 }
 
 }  // namespace terrane::query

@@ -5,6 +5,7 @@
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -19,6 +20,11 @@ namespace terrane::query {
 struct FlowState {
   // For each turn of a long loop. True: return kWaiting.
   bool ShouldPause() { return host != nullptr && ++turns % kTurnsBetweenPauses == 0 && host->WantsPause(); }
+  const Pace* pace() const { return host != nullptr ? host->pace() : nullptr; }
+  // Whether the client has written since the last call with `changes`.
+  bool HasChanged(uint64_t* changes) const {
+    return pace() != nullptr && std::exchange(*changes, pace()->changes) != pace()->changes;
+  }
 
   static constexpr uint32_t kTurnsBetweenPauses = 64;
   RunState run;

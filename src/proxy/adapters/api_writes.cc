@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "net/rpc/part_status.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/write/list_run.h"
 
 namespace terrane::proxy {

@@ -19,9 +19,9 @@
 #include "proxy/pipeline/merge_plan.h"
 #include "proxy/pipeline/pipeline_reads.h"
 #include "proxy/pipeline/pipeline_writer.h"
-#include "proxy/read/find_plan.h"
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/replaced.h"
 
@@ -43,6 +43,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
                  .deadline = PageDeadline(context, stream->call()),
                  .strand = std::make_shared<Strand>(context.environment->executor),
                  .search = request.search(),
+                 .moment = MomentFor(context, request.read()),
                  .has_no_order = of_find && !context.collection->is_view()},
         format_(of_find.value_or(request.format())),
         is_find_(of_find.has_value()),
@@ -82,12 +83,30 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     }
     evaluation_.emplace(now_ms, static_cast<uint64_t>(now_ms), pipeline_.collation());
     if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
+    may_spill_ = request.allow_disk_use();
+    if (const std::optional<Demand> demand = stream_->FirstDemand()) first_batch_ = demand->room.documents;
+    BeginFlow();
+    return absl::OkStatus();
+  }
+
+  void BeginFlow() {
+    flow_.reset();
     reads_.emplace(&context_, pipeline_, projection_.keeps_everything() && query::IsLight(pipeline_) && !reads_view());
+    const std::optional<Demand> demand = stream_->FirstDemand();
+    // An empty first batch still reports the mistakes that only shards find.
+    const bool renews_moment = demand && demand->may_be_short && demand->room.documents > 0 &&
+                               context_.moment != nullptr && writer_ == nullptr && context_.statement.plans == nullptr;
+    if (demand && (demand->reads_anew || renews_moment)) reads_->BeginBatch(demand->room);
     const query::RunSettings settings{.seed = static_cast<uint64_t>(Now().count()),
                                       .check = [this] { return MayContinue(); },
-                                      .spill = request.allow_disk_use() ? environment().spill : nullptr};
+                                      .spill = may_spill_ ? environment().spill : nullptr};
     flow_.emplace(writer_ != nullptr ? pipeline_.WithoutOutput() : pipeline_, settings, &*reads_);
-    return absl::OkStatus();
+    reads_->SettlePace();
+    answer_ = {};
+    unwritten_.clear();
+    bytes_ = 0;
+    if (context_.moment != nullptr && (reads_view() || !pipeline_.OtherCollections().empty()))
+      context_.moment->Choose();
   }
 
   absl::Status CheckRanking(std::string_view stages, const query::Pipeline& pipeline) const {
@@ -121,6 +140,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     const OpenCollection* const own = context_.statement.collection.get();
     const document::Collation of_source = own != nullptr ? own->collation.PinnedToIcu(Icu()) : document::Collation();
     TERRANE_RETURN_IF_ERROR(CheckCollationOfOutput(output, pipeline_.collation(), of_source));
+    context_.read.clear_or_stale();  // what it stores must not rest on outdated names
     writer_ = output.replaces_collection ? PipelineWriter::ForOut(&context_, &output)
                                          : PipelineWriter::ForMerge(&context_, &output, pipeline_.now_ms());
     return absl::OkStatus();
@@ -147,7 +167,8 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
   void AwaitViews(std::vector<NamedView> views) {
     waits_for_views_ = true;
-    WhenEnded(ConfirmViews(environment().calls, std::move(views), context_.read, context_.deadline()),
+    const v1::ReadOptions read = writer_ != nullptr ? v1::ReadOptions() : context_.read;
+    WhenEnded(ConfirmViews(environment().calls, std::move(views), read, context_.deadline()),
               context_.strand->Await([this](const absl::Status& status) {
                 waits_for_views_ = false;
                 error_.Update(status);
@@ -157,7 +178,13 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   void Step() {
     if (context_.strand->is_overloaded() && flow_)
       error_.Update(Unavailable("too many requests are waiting here; try again"));
-    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_ && !waits_for_views_) error_.Update(Produce());
+    if (flow_ && reads_->must_begin_again() && error_.ok()) {
+      if (context_.strand->is_waiting()) return;
+      if (context_.statement.caller != nullptr) context_.statement.caller->NoteResent();
+      BeginFlow();
+    }
+    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_ && !waits_for_views_ && !waits_for_demand_)
+      error_.Update(Produce());
     if (!error_.ok()) flow_.reset();
     if (!flow_) memory_.Force(0);
     if (!waits_for_client_ && (flow_ || waits_for_writer_) && Now() - last_answer_ > kSignOfLife) Answer();
@@ -177,7 +204,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     reads_->BeginTurn();
     query::Pulled pulled = query::Pulled::kDocument;
     std::string result;
-    while (pulled == query::Pulled::kDocument && bytes_ < kAnswerBytes) {
+    while (pulled == query::Pulled::kDocument && bytes_ < kAnswerBytes && !reads_->IsBatchFull()) {
       TERRANE_ASSIGN_OR_RETURN(pulled, flow_->Pull(&result));
       if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(result));
     }
@@ -185,15 +212,34 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     if (pulled == query::Pulled::kEnd) flow_.reset();
     if (!unwritten_.empty() && pulled != query::Pulled::kWaiting) {
       bytes_ = 0;
+      reads_->KeepResults();
       has_merged_ = !pipeline_.output()->replaces_collection;
       writer_->Write(std::exchange(unwritten_, {}), UntilWritten());
       if (!waits_for_writer_) context_.strand->StepAgain();
-    } else if (flow_ && !answer_.documents.empty()) {
+    } else if (flow_ && reads_->IsBatchFull()) {
+      EndBatch();
+    } else if (flow_ && !answer_.documents.empty() && !HoldsResults()) {
       Answer();
     } else if (flow_) {
       reads_->Continue();
     }
     return absl::OkStatus();
+  }
+
+  // While the first batch is incomplete, the pipeline can begin again at a later moment.
+  bool HoldsResults() const {
+    return !has_given_results_ && context_.moment != nullptr && bytes_ < kAnswerBytes &&
+           std::ssize(answer_.documents) <= first_batch_;
+  }
+
+  void EndBatch() {
+    Answer();
+    waits_for_demand_ = true;
+    stream_->EndBatch();
+    stream_->WhenWanted(context_.strand->Await([this](const std::optional<Demand>& demand) {
+      waits_for_demand_ = false;
+      demand ? reads_->BeginBatch(demand->room) : error_.Update(absl::CancelledError("the client has gone"));
+    }));
   }
 
   absl::Status MayContinue() {
@@ -222,6 +268,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     } else {
       result = InFormat(format_, std::move(result));
       answer_.documents.Add(result);
+      reads_->NoteResult(result.size());
     }
     return absl::OkStatus();
   }
@@ -230,6 +277,11 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   void Answer() {
     if (writer_ == nullptr) bytes_ = 0;
     has_given_results_ = has_given_results_ || !answer_.documents.empty();
+    if (has_given_results_) reads_->KeepResults();
+    if (context_.moment != nullptr && !answer_.documents.empty()) {
+      const uint64_t changes = context_.moment->state().changes;
+      answer_.begins_moment = std::exchange(moment_of_answer_, changes) != changes;
+    }
     last_answer_ = Now();
     waits_for_client_ = true;
     const auto write = [this](std::function<void(bool)> written) {
@@ -251,7 +303,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     };
   }
 
-  const PipelineContext context_;
+  PipelineContext context_;
   const v1::DocumentFormat format_;
   const bool is_find_;
   const std::shared_ptr<FindStream> stream_;
@@ -269,9 +321,13 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   FoundPage answer_;
   std::vector<std::string> unwritten_;
   int64_t bytes_ = 0;
+  int64_t first_batch_ = INT64_MAX;
+  uint64_t moment_of_answer_ = 0;
+  bool may_spill_ = false;
   bool waits_for_client_ = false;
   bool waits_for_writer_ = false;
   bool waits_for_views_ = false;
+  bool waits_for_demand_ = false;
   bool has_given_results_ = false;
   bool has_merged_ = false;
   bool is_closing_ = false;

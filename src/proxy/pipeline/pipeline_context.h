@@ -20,7 +20,8 @@ struct PipelineContext {
   std::function<MonotonicTime()> deadline;  // for the next request
   std::shared_ptr<Strand> strand;           // on which all parts run
   v1::SearchOptions search;
-  bool has_no_order = false;  // the shards have said that they cannot sort
+  std::shared_ptr<Moment> moment;  // of all its reads; may be null
+  bool has_no_order = false;       // the shards have said that they cannot sort
 };
 
 inline bool IsNoSuchCollection(const absl::Status& status) {

@@ -9,12 +9,9 @@
 #include "common/base/error_kind.h"
 #include "common/base/utf8.h"
 #include "document/pipeline/needs.h"
-#include "proxy/read/by_value.h"
-#include "proxy/read/find_plan.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
-#include "proxy/read/sorted_order.h"
-#include "proxy/route/key_order.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/route/replaced.h"
 #include "proxy/route/router.h"
 #include "proxy/transaction/transaction.h"
@@ -38,16 +35,18 @@ struct PipelineReads::Reading {
   std::string collection;
   query::Pipeline part;
   std::optional<query::SortedRead> sorted;  // set: instead of `part`
-  std::shared_ptr<Walk> walk;               // null: it has not begun
-  bool awaits_page = false;
+  std::shared_ptr<Search> search;           // null: it has not begun
   PackedStrings page;
   size_t next = 0;                  // in the page
   std::optional<absl::Status> end;  // set: no page follows
   bool is_requested = false;
   bool is_abandoned = false;
   bool is_reopened = false;
-  std::optional<Lookup> lookup{};  // of a unique value in its filter
-  Lookup fruitless{};              // the last one whose document has not matched
+  // Of a paced read: as in query::Pace, and what it has got for that batch.
+  uint64_t batch = 0;
+  uint64_t changes = 0;
+  int64_t documents = 0;
+  int64_t bytes = 0;
 };
 
 class PipelineReads::Reader final : public query::Source {
@@ -56,7 +55,7 @@ class PipelineReads::Reader final : public query::Source {
       : reads_(*reads), reading_(std::make_shared<Reading>(std::move(reading))) {}
   ~Reader() override {
     reading_->is_abandoned = true;
-    if (reading_->walk != nullptr && !reading_->awaits_page) reading_->walk->Stop();
+    reading_->search.reset();
   }
 
   absl::StatusOr<query::Pulled> Pull(std::string* document) override {
@@ -72,6 +71,7 @@ class PipelineReads::Reader final : public query::Source {
     if (!std::exchange(reading.is_requested, true)) reads_.wanted_.push_back(reading_);
     return query::Pulled::kWaiting;
   }
+  const std::shared_ptr<Reading>& reading() const { return reading_; }
 
  private:
   PipelineReads& reads_;
@@ -91,9 +91,10 @@ std::unique_ptr<query::Source> PipelineReads::Read(const std::string& collection
 }
 
 std::unique_ptr<query::Source> PipelineReads::ReadSorted(const std::string& collection, const query::SortedRead& read) {
-  return context_.has_no_order || !context_.statement.ShardsCanSort(read.filter)
-             ? nullptr
-             : std::make_unique<Reader>(this, Reading{collection, {}, read});
+  if (!read.in_key_order && (context_.has_no_order || !context_.statement.ShardsCanSort(read.filter))) return nullptr;
+  auto reader = std::make_unique<Reader>(this, Reading{collection, {}, read});
+  if (read.is_paced) paced_ = reader->reading();
+  return reader;
 }
 
 absl::StatusOr<std::optional<query::View>> PipelineReads::ViewOf(const std::string& collection,
@@ -154,6 +155,33 @@ std::vector<NamedView> PipelineReads::ViewsReadBy(const query::Pipeline& whole) 
   return views;
 }
 
+void PipelineReads::BeginBatch(const Room& room) {
+  const std::shared_ptr<InTransaction> in = InTransaction::Of(*context_.statement.caller);
+  if (pace_ && context_.moment != nullptr) context_.moment->Renew();
+  const auto bytes = static_cast<int64_t>(std::min<size_t>(room.bytes, INT64_MAX));
+  pace_ = query::Pace{.only_finds = in == nullptr,
+                      .batch = pace_ ? pace_->batch + 1 : 1,
+                      .changes = in != nullptr ? in->transaction->WithChanges(std::mem_fn(&WriteSet::step)) : 0,
+                      .documents = {room.documents, room.documents},
+                      .bytes = {bytes, bytes}};
+}
+
+void PipelineReads::SettlePace() {
+  if (pace_ && pace_->only_finds && paced_ == nullptr) pace_.reset();
+}
+
+bool PipelineReads::IsBatchFull() const {
+  if (!pace_ || (pace_->documents.left > 0 && pace_->bytes.left > 0)) return false;
+  // Then no result follows, and the client learns that with this batch.
+  return !(pace_->only_finds && paced_->end && paced_->end->ok() && paced_->next == paced_->page.size());
+}
+
+void PipelineReads::NoteResult(size_t bytes) {
+  if (!pace_) return;
+  --pace_->documents.left;
+  pace_->bytes.left -= static_cast<int64_t>(bytes + Room::kBytesBeside);
+}
+
 void PipelineReads::BeginTurn() {
   turn_ends_ = context_.statement.clock().Now() + kPipelineTurn;
   has_paused_ = false;
@@ -176,7 +204,7 @@ std::string PipelineReads::FullName(const std::string& collection) const {
 
 void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
   if (reading->is_abandoned) return;
-  if (reading->walk != nullptr) return NextPage(reading);
+  if (reading->search != nullptr) return NextPage(reading);
   const auto known = known_.find(reading->collection);
   if (known == known_.end()) return Open(reading);
   StatementContext statement = context_.statement;
@@ -188,36 +216,19 @@ void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
         Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again"),
         v1::ErrorDetail::COLLECTION_REPLACED);
   } else if (statement.collection != nullptr) {
-    if (!reading->lookup && BeginLookup(statement, reading)) return;
-    const std::optional<query::SortedRead>& sorted = reading->sorted;
-    status = sorted ? WalkSorted(statement, *sorted, reading.get()) : WalkRanges(statement, reading.get());
-    if (status.ok()) return NextPage(reading);
+    absl::StatusOr<Query> query = QueryOf(statement, *reading);
+    status = query.status();
+    if (status.ok()) {
+      const Place start = reading->sorted ? Place{"", reading->sorted->skip, reading->sorted->limit} : Place();
+      const auto note = [examined = examined_](const v1::SearchWork& work) {
+        *examined += work.keys() + work.documents();
+      };
+      reading->search = std::make_shared<Search>(std::move(statement), *std::move(query), start, context_.deadline,
+                                                 context_.moment, note);
+      return NextPage(reading);
+    }
   }
   reading->end = status;
-}
-
-bool PipelineReads::BeginLookup(StatementContext statement, const std::shared_ptr<Reading>& reading) {
-  if (statement.collection->global_indexes.empty()) return false;
-  const std::optional<query::SortedRead>& sorted = reading->sorted;
-  const document::ShardKeyPattern& pattern = statement.collection->pattern;
-  const absl::StatusOr<FilterPlan> keys =
-      sorted ? PlanFilter(pattern, sorted->filter, sorted->now_ms)
-             : PlanFilter(pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms());
-  const std::optional<NamedValue> value =
-      keys.ok() ? ValueToLookUp(statement, *keys, OptionsFor(reading->collection), context_.read) : std::nullopt;
-  if (!value) return false;
-  const auto found = [this, reading](const absl::StatusOr<Lookup>& lookup) {
-    if (!lookup.ok()) return Ended(reading, lookup.status());
-    if (lookup->is_known && *lookup == reading->fruitless) {
-      reading->end = absl::OkStatus();
-      return;
-    }
-    reading->lookup = *lookup;
-    Request(reading);
-  };
-  statement.deadline = context_.deadline();
-  WhenEnded(LookUpFor(std::move(statement), *value, context_.read), context_.strand->Await(found));
-  return true;
 }
 
 void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
@@ -246,92 +257,87 @@ v1::SearchOptions PipelineReads::OptionsFor(const std::string& collection) const
   return options;
 }
 
-absl::Status PipelineReads::WalkRanges(const StatementContext& statement, Reading* reading) const {
-  TERRANE_ASSIGN_OR_RETURN(
-      FilterPlan keys,
-      PlanFilter(statement.collection->pattern, query::FirstMatchesOf(reading->part).filter, reading->part.now_ms()));
-  if (reading->lookup) reading->lookup->Narrow(&keys);
-  std::deque<WalkPiece> pieces;
-  // The pipeline has its own filter, so this one is never sent. It lets the ranges of a chunk be requested together.
-  const auto shared = std::make_shared<const std::string>();
-  for (const KeyRange& range : keys.ranges) pieces.push_back({range, "", shared});
-  v1::ShardAggregateRequest request;
-  TERRANE_ASSIGN_OR_RETURN(*request.mutable_pipeline(), VisiblePart(statement, reading->part));
-  *request.mutable_read() = context_.read;
-  *request.mutable_search() = OptionsFor(reading->collection);
-  if (!IsOfStatement(reading->collection) || !ignores_order_of_fields_)
-    request.mutable_search()->clear_in_index_order();
-  const auto note_work = [plans = statement.plans, examined = examined_](v1::ShardAggregateResponse& page) {
-    *examined += page.work().keys() + page.work().documents();
-    if (plans != nullptr) plans->Add(page.plans());
-  };
-  reading->walk = WalkInKeyOrder({statement.environment->calls, statement.Scope(), context_.deadline},
-                                 std::move(pieces), kAggregate, std::move(request), note_work);
-  return absl::OkStatus();
-}
-
-absl::Status PipelineReads::WalkSorted(const StatementContext& statement, const query::SortedRead& read,
-                                       Reading* reading) const {
-  TERRANE_ASSIGN_OR_RETURN(FilterPlan keys, PlanFilter(statement.collection->pattern, read.filter, read.now_ms));
-  if (reading->lookup) reading->lookup->Narrow(&keys);
-  v1::ShardSortedRequest request;
-  request.set_filter(VisibleMatches(statement, read.filter));
-  request.set_now_ms(read.now_ms);
-  request.set_sort(read.sort);
-  request.set_skip(read.skip);
-  request.set_limit(read.limit);
-  request.set_projection(read.projection);
+absl::StatusOr<Query> PipelineReads::QueryOf(const StatementContext& statement, const Reading& reading) const {
+  const document::ShardKeyPattern& pattern = statement.collection->pattern;
+  Query query{.is_of_pipeline = true, .read = context_.read, .options = OptionsFor(reading.collection)};
+  if (!reading.sorted) {
+    query.gives = Query::Gives::kResultsOfPipeline;
+    TERRANE_ASSIGN_OR_RETURN(query.keys,
+                             PlanFilter(pattern, query::FirstMatchesOf(reading.part).filter, reading.part.now_ms()));
+    TERRANE_ASSIGN_OR_RETURN(query.pipeline, VisiblePart(statement, reading.part));
+    if (!IsOfStatement(reading.collection) || !ignores_order_of_fields_) query.options.clear_in_index_order();
+    return query;
+  }
+  const query::SortedRead& read = *reading.sorted;
+  TERRANE_ASSIGN_OR_RETURN(query.keys, PlanFilter(pattern, read.filter, read.now_ms));
+  query.keys.now_ms = read.now_ms;
+  query.filter = VisibleMatches(statement, read.filter);
+  query.projection = read.projection;
+  query.sort = read.sort;
+  query.preferred = read.preferred;
+  query.is_sorted = !read.in_key_order;
   // $sort keeps ties in key order. Drivers do not expect that.
   if (!context_.search.of_driver()) {
-    request.mutable_order()->set_fields(read.sort);
-    request.mutable_order()->set_descending_keys(read.descending_keys);
+    query.order.emplace().set_fields(read.sort);
+    query.order->set_descending_keys(read.descending_keys);
   }
-  if (!read.preferred.empty()) PreferOrder(read.preferred, &request);
-  *request.mutable_read() = context_.read;
-  *request.mutable_search() = OptionsFor(reading->collection);
-  if (IsUtf8(read.distinct)) request.mutable_search()->set_distinct(read.distinct);
+  if (IsUtf8(read.distinct)) query.options.set_distinct(read.distinct);
   // Of the later stages, only a group is sure not to see the order of fields.
-  if (read.distinct.empty()) request.mutable_search()->clear_in_index_order();
-  request.mutable_search()->set_keeps_failures(read.keeps_failures);
-  const auto note_work = [examined = examined_](const v1::SearchWork& work) {
-    *examined += work.keys() + work.documents();
-  };
-  reading->walk = WalkInSortOrder(statement, context_.deadline, keys.ranges, std::move(request), note_work);
-  return absl::OkStatus();
+  if (read.distinct.empty()) query.options.clear_in_index_order();
+  query.options.set_keeps_failures(read.keeps_failures);
+  return query;
+}
+
+Room PipelineReads::RoomOfPage(Reading* reading) const {
+  if (!pace_ || !reading->sorted || !reading->sorted->is_paced) return {};
+  if (std::exchange(reading->changes, pace_->changes) != pace_->changes && reading->batch != 0)
+    reading->search->ReadAnew();
+  if (std::exchange(reading->batch, pace_->batch) != pace_->batch) reading->documents = reading->bytes = 0;
+  // Without a limit, the shards choose the size of a page.
+  return {pace_->documents.whole == INT64_MAX ? INT64_MAX : pace_->documents.Next(reading->documents),
+          static_cast<size_t>(pace_->bytes.Next(reading->bytes))};
 }
 
 void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
-  const auto take = [this, reading, quick_bytes = quick_bytes_](absl::StatusOr<WalkPage> answer) {
+  const auto take = [this, reading, search = reading->search,
+                     quick_bytes = quick_bytes_](absl::StatusOr<WalkPage> answer) {
     if (answer.ok() && answer->no_order) answer = query::NoOrder();
+    // No other page could be read at its time.
+    if (answer.ok() && !answer->is_last && !answer->is_full && context_.moment != nullptr) {
+      if (const Moment::State moment = context_.moment->state();
+          moment.time == 0 && moment.changes == 0 && !moment.is_over)
+        answer = MomentPassed();
+    }
     const int64_t bytes = answer.ok() && quick_bytes > 0 ? InputBytesOf(answer->documents) : quick_bytes;
     Strand::Task task = [this, reading, bytes, page = std::make_shared<absl::StatusOr<WalkPage>>(std::move(answer))] {
-      reading->awaits_page = false;
       quick_bytes_ = std::max<int64_t>(0, quick_bytes_ - bytes);
       if (!page->ok()) return Ended(reading, page->status());
       if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
       reading->page = std::move((*page)->documents);
+      reading->documents += std::ssize(reading->page);
+      reading->bytes += static_cast<int64_t>(reading->page.bytes());
       reading->next = 0;
       reading->is_requested = false;
-      if (!reading->page.empty()) reading->lookup = Lookup();
-      if ((*page)->is_last && reading->lookup && reading->lookup->is_known && reading->lookup->entry) {
-        // Another document may have taken the value since.
-        reading->fruitless = *reading->lookup;
-        reading->lookup.reset();
-        return reading->walk.reset();
-      }
       if ((*page)->is_last) reading->end = absl::OkStatus();
-      if (reading->is_abandoned && reading->walk != nullptr) reading->walk->Stop();
     };
     context_.strand->Arrive(std::move(task), bytes < quick_bytes);
   };
-  reading->awaits_page = true;
   context_.strand->Expect();
-  reading->walk->Next(take);
+  WhenEnded(reading->search->Next(RoomOfPage(reading.get())), take);
 }
 
 void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
-  reading->walk.reset();
-  reading->lookup.reset();
+  if (IsMomentPassed(status)) {
+    must_begin_again_ = may_begin_again_;
+    return context_.moment->Advance(context_.strand->Await([this, reading](bool) {
+      if (must_begin_again_) return;
+      if (!pace_ || pace_->documents.left == pace_->documents.whole) return Request(reading);
+      // The results so far are of the earlier moment, so they end the batch.
+      pace_->documents.left = 0;
+      wanted_.push_back(reading);
+    }));
+  }
+  reading->search.reset();
   const bool is_own = IsOfStatement(reading->collection);
   const auto known = known_.find(reading->collection);
   const bool has_answered = known != known_.end() && known->second.has_answered;

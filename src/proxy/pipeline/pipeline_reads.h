@@ -10,6 +10,7 @@
 #include "document/pipeline/flow.h"
 #include "proxy/pipeline/pipeline_context.h"
 #include "proxy/pipeline/view_check.h"
+#include "proxy/read/search.h"
 
 namespace terrane::proxy {
 
@@ -27,15 +28,26 @@ class PipelineReads final : public query::FlowHost {
   std::string PreferredOrder(const std::string& collection, const query::SortedRead& read) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   int64_t Examined() const override { return *examined_; }
+  const query::Pace* pace() const override { return pace_ ? &*pace_ : nullptr; }
   bool WantsPause() override;
 
   // The views that the pipeline reads, directly or through others. Call it before the first pull.
   std::vector<NamedView> ViewsReadBy(const query::Pipeline& whole);
+  // For a cursor whose batches show the latest changes: those of its transaction, or else of a new moment. Announce the first
+  // batch before the flow is made, and call SettlePace after that.
+  void BeginBatch(const Room& room);
+  void SettlePace();
+  void NoteResult(size_t bytes);
+  bool IsBatchFull() const;
   // Call it before each series of pulls.
   void BeginTurn();
   // Call it after kWaiting, when more results are wanted. Requests the pages for which the flow waits, and sees to the
   // next step.
   void Continue();
+  // Results have left. From now on, a read whose moment has passed continues at a later one.
+  void KeepResults() { may_begin_again_ = false; }
+  // Before that, such a read stops, and the pipeline must begin again.
+  bool must_begin_again() const { return must_begin_again_; }
 
  private:
   struct Reading;
@@ -50,11 +62,9 @@ class PipelineReads final : public query::FlowHost {
   std::string FullName(const std::string& collection) const;
   void Request(const std::shared_ptr<Reading>& reading);
   void Open(const std::shared_ptr<Reading>& reading);
-  // False: its filter has no value of a global index. Otherwise Request is called again.
-  bool BeginLookup(StatementContext statement, const std::shared_ptr<Reading>& reading);
   v1::SearchOptions OptionsFor(const std::string& collection) const;
-  absl::Status WalkRanges(const StatementContext& statement, Reading* reading) const;
-  absl::Status WalkSorted(const StatementContext& statement, const query::SortedRead& read, Reading* reading) const;
+  absl::StatusOr<Query> QueryOf(const StatementContext& statement, const Reading& reading) const;
+  Room RoomOfPage(Reading* reading) const;
   void NextPage(const std::shared_ptr<Reading>& reading);
   void Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status);
 
@@ -69,8 +79,12 @@ class PipelineReads final : public query::FlowHost {
   std::string source_;  // the collection below the pipeline's own view; empty: it has none
   // Answers add to it on their threads.
   const std::shared_ptr<std::atomic<int64_t>> examined_ = std::make_shared<std::atomic<int64_t>>(0);
+  std::optional<query::Pace> pace_;
+  std::shared_ptr<const Reading> paced_;  // may be null
   MonotonicTime turn_ends_;
   bool has_paused_ = false;
+  bool may_begin_again_ = true;
+  bool must_begin_again_ = false;
 };
 
 }  // namespace terrane::proxy

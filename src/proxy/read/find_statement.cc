@@ -1,214 +1,276 @@
-// Find. The shards give the matches in key order, or in that of the sort or an index. If they cannot sort, a pipeline does.
-#include <memory>
-#include <string>
+// Find, FindOne and Count. They take the pages of a search in batches, each of one moment.
+#include <algorithm>
 #include <utility>
+#include <vector>
 
-#include "cluster/routing/range_proto.h"
-#include "common/base/status.h"
-#include "document/builder.h"
-#include "document/collation.h"
-#include "document/pipeline/needs.h"
-#include "document/search/meta.h"
-#include "proxy/read/by_value.h"
-#include "proxy/read/find_plan.h"
+#include "absl/container/inlined_vector.h"
+#include "document/value.h"
+#include "proxy/read/collected_stream.h"
 #include "proxy/read/page_deadline.h"
 #include "proxy/read/page_window.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/read/read_statements.h"
-#include "proxy/read/sorted_order.h"
+#include "proxy/read/resume_token.h"
 
 namespace terrane::proxy {
 namespace {
 
 constexpr int kPagesInFlight = 2;
+// A stream collects smaller pages, so that a read of several shards can still begin again.
+constexpr size_t kBytesOfStreamPage = size_t{512} << 10;
 
-class FindStatement : public std::enable_shared_from_this<FindStatement> {
- public:
-  FindStatement(StatementContext context, v1::FindRequest request, std::shared_ptr<FindStream> stream)
-      : context_(std::move(context)), request_(std::move(request)), stream_(std::move(stream)) {}
-
-  void Run() {
-    if (absl::Status bad = Begin(); !bad.ok()) stream_->Finish(bad);
-  }
-
- private:
-  absl::Status Begin() {
-    if (request_.limit() < 0) return InvalidArgument("limit is ", request_.limit(), "; it cannot be negative");
-    if (request_.skip() < 0) return InvalidArgument("skip is ", request_.skip(), "; it cannot be negative");
-    if (!request_.resume_token().empty()) request_.clear_skip();  // the token lies after the skipped documents
-    if (request_.ordered() && !request_.sort().empty())
-      return InvalidArgument("a find cannot have both `sort` and `ordered`");
-    TERRANE_ASSIGN_OR_RETURN(plan_, PlanFind(context_, request_));
-    if (request_.search().has_keys()) plan_.keys.KeepOnly(routing::FromProto(request_.search().keys()));
-    if (!request_.ordered()) {
-      TERRANE_ASSIGN_OR_RETURN(sort_, PlanSort(request_.format(), request_.sort(), plan_.filter, plan_.keys));
-    }
-    const bool may_look_up = request_.resume_token().empty() && request_.hint().empty();
-    const std::optional<NamedValue> value =
-        may_look_up ? ValueToLookUp(context_, plan_.keys, request_.search(), request_.read()) : std::nullopt;
-    if (!value) return Search();
-    request_.skip() > 0 || context_.plans != nullptr ? SearchAt(*value) : GetBy(*value);
-    return absl::OkStatus();
-  }
-
-  void GetBy(const NamedValue& value) {
-    WhenEnded(GetByValue(context_, value, plan_, request_.read()),
-              [self = shared_from_this()](absl::StatusOr<std::optional<v1::ShardGetResponse>> got) {
-                if (!got.ok()) return self->stream_->Finish(got.status());
-                if (std::optional<v1::ShardGetResponse>& answer = *got) return self->Answer(*answer);
-                if (const absl::Status bad = self->Search(); !bad.ok()) self->stream_->Finish(bad);
-              });
-  }
-
-  void SearchAt(const NamedValue& value) {
-    WhenEnded(LookUpFor(context_, value, request_.read()),
-              [self = shared_from_this()](const absl::StatusOr<Lookup>& lookup) {
-                if (lookup.ok()) lookup->Narrow(&self->plan_.keys);
-                if (const absl::Status bad = lookup.ok() ? self->Search() : lookup.status(); !bad.ok())
-                  self->stream_->Finish(bad);
-              });
-  }
-
-  absl::Status Search() {
-    if (!sort_.empty()) return ReadSorted();
-    if (context_.collection->is_view()) return AsPipeline();
-    // With a resume token, the search may already be past the only document.
-    if (!request_.resume_token().empty())
-      return request_.search().in_index_order() && IsSortedToken(request_.resume_token()) ? ReadSorted() : Scan();
-    if (HintsOrder(request_.search())) return plan_.keys.full_key() ? Scan() : ReadSorted();
-    preferred_ = PreferredOrder(*context_.collection, request_.search(), plan_.keys);
-    if (!preferred_.empty()) return ReadSorted();
-    if (!plan_.keys.full_key() || request_.skip() > 0 || context_.plans != nullptr) return Scan();
-    Get();
-    return absl::OkStatus();
-  }
-
-  void Get() {
-    GetDocument(context_, std::move(plan_), request_.read(),
-                [self = shared_from_this()](const absl::Status& status, v1::ShardGetResponse& answer) {
-                  status.ok() ? self->Answer(answer) : self->stream_->Finish(status);
-                });
-  }
-
-  void Answer(v1::ShardGetResponse& answer) {
-    if (!answer.found()) return stream_->Finish(absl::OkStatus());
-    FoundPage found;
-    found.documents.Add(InFormat(request_.format(), std::move(*answer.mutable_document())));
-    stream_->WriteAndFinish(std::move(found), absl::OkStatus());
-  }
-
-  template <typename Request>
-  Request ShardRequest() const {
-    Request request;
-    request.set_filter(plan_.filter);
-    request.set_projection(plan_.projection);
-    request.set_skip(request_.skip());
-    request.set_limit(request_.limit());
-    request.set_hint(request_.hint());
-    request.set_now_ms(plan_.keys.now_ms);
-    *request.mutable_read() = request_.read();
-    if (request_.has_search()) *request.mutable_search() = request_.search();
-    return request;
-  }
-
-  absl::Status Scan() {
-    in_key_order_ = true;
-    TERRANE_ASSIGN_OR_RETURN(walk_, OpenScan(context_, PageDeadline(context_, stream_->call()), request_.resume_token(),
-                                             ShardRequest<v1::ShardScanRequest>(), &plan_.keys));
-    Next();
-    return absl::OkStatus();
-  }
-
-  absl::Status ReadSorted() {
-    auto request = ShardRequest<v1::ShardSortedRequest>();
-    request.set_sort(sort_);
-    if (!preferred_.empty()) PreferOrder(preferred_, &request);
-    TERRANE_RETURN_IF_ERROR(ResumeSorted(request_.resume_token(), context_.collection->id, &request));
-    if (!sort_.empty() && (context_.collection->is_view() || !context_.ShardsCanSort(plan_.filter)))
-      return AsPipeline();
-    walk_ = WalkInSortOrder(context_, PageDeadline(context_, stream_->call()), plan_.keys.ranges, std::move(request));
-    Next();
-    return absl::OkStatus();
-  }
-
-  absl::Status AsPipeline() {
-    using document::Builder;
-    document::ArrayBuilder stages;
-    const document::Collation collation = document::Collation::OfFilter(plan_.filter);
-    stages.Add(Builder().Append(document::kCollationOperator, collation.Spec()));
-    const bool uses_meta = document::MetaUsedBy(plan_.projection).any();
-    if (uses_meta) plan_.filter = document::WantingMeta(plan_.filter);
-    if (!plan_.filter.empty()) stages.Add(Builder().AppendDocument("$match", plan_.filter));
-    if (!sort_.empty()) stages.Add(Builder().AppendDocument("$sort", sort_));
-    if (request_.skip() > 0) stages.Add(Builder().Append("$skip", request_.skip()));
-    if (request_.limit() > 0) stages.Add(Builder().Append("$limit", request_.limit()));
-    if (const std::string needed = query::ProjectionFor(plan_.projection); !needed.empty() && !uses_meta)
-      stages.Add(Builder().AppendDocument("$project", needed));
-    v1::AggregateRequest request;
-    request.set_collection(request_.collection());
-    request.set_pipeline(stages.Finish());
-    request.set_projection(plan_.projection);
-    request.set_allow_disk_use(!request_.search().without_disk());
-    *request.mutable_read() = request_.read();
-    *request.mutable_search() = request_.search();
-    if (!request_.hint().empty()) request.mutable_search()->set_hint_name(request_.hint());
-    RunSort(context_, request, request_.format(), stream_);
-    return absl::OkStatus();
-  }
-
-  void Next() {
-    walk_->Next([self = shared_from_this()](absl::StatusOr<WalkPage> page) {
-      const absl::Status status = page.ok() ? self->Take(*page) : page.status();
-      if (!status.ok()) self->stream_->Finish(status);
-    });
-  }
-
-  absl::Status Take(WalkPage& page) {
-    if (page.no_order) return sort_.empty() ? Scan() : AsPipeline();
-    Write(page,
-          in_key_order_ ? ResumeTokenOf(context_.collection->id, page.rest, plan_.keys.now_ms) : page.sorted_token);
-    return absl::OkStatus();
-  }
-
-  void Write(WalkPage& page, std::string token) {
-    const MonotonicTime now = context_.clock().Now();
-    if (page.documents.empty() && page.is_last && in_key_order_) return stream_->Finish(absl::OkStatus());
-    // If nothing was found for a while, an empty answer shows that the search is still running. Not while documents are
-    // skipped, because a resume token does not contain how many are left to skip.
-    if (page.documents.empty() && !page.is_last && (page.skips || now - last_written_ <= kSignOfLife)) return Next();
-    last_written_ = now;
-    FoundPage response{InFormat(request_.format(), std::move(page.documents)), std::move(token)};
-    if (page.is_last) return stream_->WriteAndFinish(std::move(response), absl::OkStatus());
-    if (window_ == nullptr) window_ = std::make_shared<PageWindow>(kPagesInFlight);
-    window_->Write(
-        [&](std::function<void(bool)> written) { stream_->WriteThen(std::move(response), std::move(written)); },
-        [self = shared_from_this()](bool ok) {
-          if (ok) return self->Next();
-          self->walk_->Stop();
-          self->stream_->Finish(absl::CancelledError("the client has gone"));
-        });
-  }
-
-  const StatementContext context_;
-  v1::FindRequest request_;
-  const std::shared_ptr<FindStream> stream_;
-  FindPlan plan_;
-  std::string sort_;       // BSON
-  std::string preferred_;  // the same, if the order is only that of an index
-  std::shared_ptr<Walk> walk_;
-  bool in_key_order_ = false;
-  std::shared_ptr<PageWindow> window_;
-  MonotonicTime last_written_ = context_.clock().Now();
+struct FoundBatch {
+  absl::InlinedVector<PackedStrings, 1> pages;  // none is empty; a stream has at most one
+  size_t bytes = 0;
+  bool is_last = false;
+  bool is_named = false;  // as in WalkPage
+  bool needs_pipeline = false;
+  absl::Status error{};  // after the pages
 };
+
+bool NeedsPipeline(const StatementContext& context, const Query& query) {
+  return context.collection->is_view() || (!query.sort.empty() && !context.ShardsCanSort(query.filter));
+}
+
+// With `shows_life`, it ends after a second, even without documents. That shows a client that the search still runs.
+Task<absl::StatusOr<FoundBatch>> ReadBatch(Search& search, const Demand* demand, bool shows_life = false) {
+  const StatementContext& context = search.context();
+  const MonotonicTime show_life = shows_life ? context.clock().Now() + kSignOfLife : MonotonicTime::max();
+  const Place start = search.place();
+  Budget::Share memory(demand != nullptr && demand->may_be_short ? demand->memory : nullptr);
+  FoundBatch batch;
+  for (Room room = demand != nullptr ? demand->room : Room();;) {
+    absl::StatusOr<WalkPage> page = co_await search.Next(room);
+    if (IsMomentPassed(page.status())) {
+      co_await Callback<bool>([&](auto then) { search.moment()->Advance(then); });
+      if (context.caller != nullptr) context.caller->NoteResent();
+      search.Rewind(start);
+      batch = {};
+      room = demand != nullptr ? demand->room : Room();
+      continue;
+    }
+    // A stream's client gets the documents before the error, and can continue after them.
+    if (!page.ok() && (demand != nullptr || batch.pages.empty())) co_return page.status();
+    if (!page.ok()) {
+      batch.error = page.status();
+      co_return batch;
+    }
+    if (page->no_order && search.query().sort.empty()) {
+      search.UseKeyOrder();
+      continue;
+    }
+    room.Take(page->documents);
+    batch.bytes += page->documents.bytes();
+    if (demand == nullptr && !batch.pages.empty()) {
+      batch.pages[0].Add(page->documents, 0, page->documents.size());
+    } else if (!page->documents.empty()) {
+      batch.pages.push_back(std::move(page->documents));
+    }
+    batch.is_last = page->is_last;
+    batch.is_named = page->is_named;
+    batch.needs_pipeline = page->no_order;
+    const bool has_enough = demand == nullptr
+                                ? batch.bytes >= (search.moment() != nullptr ? kBytesOfStreamPage : 1)
+                                : !memory.Resize(static_cast<int64_t>(batch.bytes)) && !batch.pages.empty();
+    if (page->is_last || page->is_full || has_enough) co_return batch;
+    if (shows_life && !page->skips && context.clock().Now() >= show_life) co_return batch;
+  }
+}
+
+// The next batch of a cursor. `ahead` was read from `start` on, before the client asked for it.
+Task<absl::StatusOr<FoundBatch>> ReadNextBatch(Search& search, const Demand& demand, std::optional<FoundBatch> ahead,
+                                               Place start) {
+  if (search.moment() != nullptr) search.moment()->Renew();
+  if (ahead) {
+    const absl::StatusOr<bool> is_unchanged = co_await search.Confirm(start);
+    if (is_unchanged.value_or(false)) co_return *std::move(ahead);
+    search.Rewind(std::move(start));
+  }
+  if (demand.reads_anew) search.ReadAnew();
+  co_return co_await ReadBatch(search, &demand);
+}
+
+// A cursor ends with a rename. Its user may have no rights for the new name.
+absl::Status CheckName(const StatementContext& context, const std::string& name) {
+  const auto map = context.environment->calls->table->Get();
+  const routing::CollectionRoutes* const routes = map->FindCollection(context.collection->id);
+  return routes == nullptr || routes->name == name ? absl::OkStatus() : NoSuchCollection(name, {});
+}
+
+// This function and the next return the last batch, which they have not sent.
+Task<absl::StatusOr<FoundBatch>> ServeCursor(Search& search, const v1::FindRequest& request, FindStream& stream,
+                                             Demand demand) {
+  Budget::Share memory(demand.memory);
+  TERRANE_CO_ASSIGN_OR_RETURN(FoundBatch batch, co_await ReadBatch(search, &demand));
+  for (bool is_first = true; !batch.is_last; is_first = false) {
+    // The client takes long for such a batch, and the next one can be ready by then.
+    const bool reads_ahead = !is_first && batch.bytes >= demand.reads_ahead_from && !search.is_busy() &&
+                             !demand.reads_anew && demand.memory->used() < demand.memory->limit() / 4;
+    memory.Force(search.bytes_ahead());
+    for (PackedStrings& page : batch.pages) stream.WriteThen({std::move(page)}, [](bool) {});
+    stream.EndBatch();
+    const Place start = search.place();
+    std::optional<FoundBatch> ahead;
+    if (reads_ahead) {
+      absl::StatusOr<FoundBatch> read = co_await ReadBatch(search, &demand);
+      if (read.ok()) ahead = *std::move(read);
+      if (!ahead) search.Rewind(start);
+      memory.Force(search.bytes_ahead() + static_cast<int64_t>(ahead ? ahead->bytes : 0));
+    }
+    const std::optional<Demand> next =
+        co_await Callback<std::optional<Demand>>([&](auto then) { stream.WhenWanted(then); });
+    if (!next) co_return absl::CancelledError("the client has gone");
+    if (ahead && next->room != demand.room) {
+      ahead.reset();
+      search.Rewind(start);
+    }
+    demand = *next;
+    TERRANE_CO_ASSIGN_OR_RETURN(batch, co_await ReadNextBatch(search, demand, std::move(ahead), start));
+    TERRANE_CO_RETURN_IF_ERROR(CheckName(search.context(), request.collection()));
+  }
+  co_return batch;
+}
+
+FoundPage PageOf(FoundBatch* batch, const Search& search, v1::DocumentFormat format) {
+  return {batch->pages.empty() ? PackedStrings() : InFormat(format, std::move(batch->pages.back())),
+          batch->is_named ? "" : search.place().token};
+}
+
+// The next page is read while one is being sent.
+Task<absl::StatusOr<FoundBatch>> ServeStream(Search& search, v1::DocumentFormat format, FindStream& stream) {
+  std::shared_ptr<PageWindow> window;
+  while (true) {
+    // For a slow client, shards would have to keep ever more old versions.
+    if (search.moment() != nullptr && search.query().is_sorted && search.moment()->state().age > kSignOfLife)
+      search.moment()->Renew();
+    TERRANE_CO_ASSIGN_OR_RETURN(FoundBatch batch, co_await ReadBatch(search, nullptr, /*shows_life=*/true));
+    if (batch.is_last) co_return batch;
+    if (window == nullptr) window = std::make_shared<PageWindow>(kPagesInFlight);
+    const auto write = [&](std::function<void(bool)> written) {
+      stream.WriteThen(PageOf(&batch, search, format), std::move(written));
+    };
+    const bool goes_on = co_await Callback<bool>([&](auto then) { window->Write(write, then); });
+    if (!goes_on) co_return absl::CancelledError("the client has gone");
+    TERRANE_CO_RETURN_IF_ERROR(batch.error);
+  }
+}
+
+// The first result of the query as a pipeline. Empty: there is none.
+Task<absl::StatusOr<std::string>> FirstOfPipeline(const StatementContext& context, const v1::AggregateRequest& request,
+                                                  v1::DocumentFormat format) {
+  std::string first;
+  const auto run = [&](auto then) {
+    const auto take = [&first, then](const absl::Status& status, FoundPage& all) {
+      if (!all.documents.empty()) first = all.documents[0];
+      then(status);
+    };
+    RunSort(context, request, format, std::make_shared<CollectedStream>(context.caller, take));
+  };
+  TERRANE_CO_RETURN_IF_ERROR(co_await Callback(run));
+  co_return first;
+}
+
+// A client's time may be ahead of this proxy's, but must not pull the shards far along.
+Task<> AwaitTime(const StatementContext& context, uint64_t time) {
+  while (context.environment->hybrid != nullptr) {
+    const std::chrono::milliseconds wait = context.environment->hybrid->ObserveClient(time);
+    if (wait.count() == 0) break;
+    co_await Callback<bool>([&](auto then) { context.environment->calls->timer->After(wait, [then] { then(true); }); });
+  }
+  co_return absl::OkStatus();
+}
+
+// A read of one named document needs no moment.
+template <typename Request>
+Task<> Prepare(StatementContext* context, const Request& request, Query* query, std::shared_ptr<Moment>* moment) {
+  if constexpr (requires { request.resume_token(); }) {
+    if (!request.resume_token().empty()) TERRANE_CO_RETURN_IF_ERROR(FollowToken(request.resume_token(), context));
+  }
+  TERRANE_CO_ASSIGN_OR_RETURN(*query, PlanQuery(*context, request));
+  if (query->read.after_time() != 0) TERRANE_CO_RETURN_IF_ERROR(co_await AwaitTime(*context, query->read.after_time()));
+  if (!query->keys.full_key()) *moment = MomentFor(*context, query->read);
+  co_return absl::OkStatus();
+}
+
+Task<> Find(StatementContext context, const v1::FindRequest request, const std::shared_ptr<FindStream> stream) {
+  if (request.limit() < 0) co_return InvalidArgument("limit is ", request.limit(), "; it cannot be negative");
+  if (request.skip() < 0) co_return InvalidArgument("skip is ", request.skip(), "; it cannot be negative");
+  if (request.ordered() && !request.sort().empty())
+    co_return InvalidArgument("a find cannot have both `sort` and `ordered`");
+  Query query;
+  std::shared_ptr<Moment> moment;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Prepare(&context, request, &query, &moment));
+  // A token lies after the skipped documents.
+  const Place start{request.resume_token(), request.resume_token().empty() ? request.skip() : 0, request.limit()};
+  Search search(context, std::move(query), start, PageDeadline(context, stream->call()), std::move(moment));
+  absl::StatusOr<FoundBatch> last = FoundBatch{.needs_pipeline = true};
+  if (!NeedsPipeline(context, search.query())) {
+    const std::optional<Demand> demand = stream->FirstDemand();
+    Task<absl::StatusOr<FoundBatch>> serving =
+        demand ? ServeCursor(search, request, *stream, *demand) : ServeStream(search, request.format(), *stream);
+    last = co_await serving;
+  }
+  if (!last.ok()) co_return last.status();
+  if (last->needs_pipeline) {
+    RunSort(context, AsPipeline(request.collection(), search.query(), start), request.format(), stream);
+  } else if (last->pages.empty() && (last->is_named || !search.query().is_sorted)) {
+    stream->Finish(absl::OkStatus());
+  } else {
+    for (size_t i = 1; i < last->pages.size(); ++i) stream->WriteThen({std::move(last->pages[i - 1])}, [](bool) {});
+    stream->WriteAndFinish(PageOf(&*last, search, request.format()), absl::OkStatus());
+  }
+  co_return absl::OkStatus();
+}
 
 }  // namespace
 
-void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream) {
-  const bool is_sorted = IsSortedToken(request.resume_token());
-  const absl::Status gone = is_sorted ? FollowToken<v1::ShardSortedRequest>(request.resume_token(), &context)
-                                      : FollowToken<v1::ShardScanRequest>(request.resume_token(), &context);
-  if (!gone.ok()) return stream->Finish(gone);
-  if (is_sorted) KeepIcuOfToken(request.resume_token(), &context);
-  std::make_shared<FindStatement>(std::move(context), request, std::move(stream))->Run();
+void RunFind(StatementContext context, const v1::FindRequest& request, const std::shared_ptr<FindStream>& stream) {
+  WhenEnded(Find(std::move(context), request, stream), [stream](absl::Status status) {
+    if (!status.ok()) stream->Finish(std::move(status));
+  });
+}
+
+Task<> RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1::FindOneResponse* response) {
+  Query query;
+  std::shared_ptr<Moment> moment;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Prepare(&context, request, &query, &moment));
+  const Place start{.token = request.resume_token(), .limit = 1};
+  const bool in_steps = request.in_steps() && !query.is_sorted;
+  std::function<MonotonicTime()> deadline = [at = context.deadline] { return at; };
+  if (query.is_sorted && context.caller != nullptr) deadline = PageDeadline(context, *context.caller);
+  Search search(std::move(context), std::move(query), start, std::move(deadline), std::move(moment));
+  FoundBatch batch{.needs_pipeline = true};
+  if (!NeedsPipeline(search.context(), search.query())) {
+    TERRANE_CO_ASSIGN_OR_RETURN(batch, co_await ReadBatch(search, nullptr, in_steps));
+  }
+  if (batch.needs_pipeline) {
+    const v1::AggregateRequest pipeline = AsPipeline(request.collection(), search.query(), start);
+    TERRANE_CO_ASSIGN_OR_RETURN(*response->mutable_document(),
+                                co_await FirstOfPipeline(search.context(), pipeline, request.format()));
+  } else if (!batch.pages.empty()) {
+    response->set_document(InFormat(request.format(), std::string(batch.pages[0][0])));
+  } else if (!batch.is_last) {
+    response->set_resume_token(search.place().token);
+  }
+  response->set_found(!response->document().empty());
+  co_return absl::OkStatus();
+}
+
+Task<> RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response) {
+  Query query;
+  std::shared_ptr<Moment> moment;
+  TERRANE_CO_RETURN_IF_ERROR(co_await Prepare(&context, request, &query, &moment));
+  if (context.collection->is_view()) {
+    const v1::AggregateRequest pipeline = AsPipeline(request.collection(), query, {});
+    TERRANE_CO_ASSIGN_OR_RETURN(const std::string sum, co_await FirstOfPipeline(context, pipeline, v1::BSON));
+    response->set_count(sum.empty() ? 0 : document::Fields(sum).begin()->value.AsInt64());
+    co_return absl::OkStatus();
+  }
+  const auto deadline = [at = context.deadline] { return at; };
+  Search search(std::move(context), std::move(query), {}, deadline, std::move(moment));
+  const absl::StatusOr<FoundBatch> all = co_await ReadBatch(search, nullptr);
+  response->set_count(all.ok() ? search.count() : 0);
+  co_return all.status();
 }
 
 }  // namespace terrane::proxy

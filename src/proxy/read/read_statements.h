@@ -1,6 +1,7 @@
 // Find, FindOne, Count, Aggregate and Distinct.
 #pragma once
 
+#include <chrono>
 #include <functional>
 #include <memory>
 #include <string>
@@ -12,19 +13,15 @@
 
 namespace terrane::proxy {
 
-// Sends all pages and ends the stream. At most two pages are in memory: the next one is requested while one is being
-// sent. If the client gave no deadline, `context.deadline` is for the first page, and each further page has the same
-// time.
-void RunFind(StatementContext context, const v1::FindRequest& request, std::shared_ptr<FindStream> stream);
+// A search that finds nothing for this long sends an answer, to show that it is still running.
+inline constexpr std::chrono::seconds kSignOfLife{1};
 
-// Request and response must live until `done` is called. A search `in_steps` is answered after a second at the latest;
-// otherwise `context.deadline` limits the whole search.
-void RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1::FindOneResponse* response,
-                std::function<void(absl::Status)> done);
+// Sends all pages and ends the stream. If the client gave no deadline, each page has the default time.
+void RunFind(StatementContext context, const v1::FindRequest& request, const std::shared_ptr<FindStream>& stream);
 
-// Request and response must live until `done` is called.
-void RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response,
-              std::function<void(absl::Status)> done);
+// A search `in_steps` is answered after a second at the latest; otherwise `context.deadline` limits the whole search.
+Task<> RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1::FindOneResponse* response);
+Task<> RunCount(StatementContext context, const v1::CountRequest& request, v1::CountResponse* response);
 
 // Request and response must live until `done` is called.
 void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,

@@ -44,16 +44,22 @@ class SortedOrder final : public WalkOrder {
     for (SortedPart& part : parts_) part.after = last_;
   }
 
-  absl::StatusOr<std::optional<WalkPage>> Take() override;
+  absl::StatusOr<std::optional<WalkPage>> Take(const Room& room) override;
+  int64_t BytesAhead() const override {
+    int64_t bytes = 0;
+    for (const SortedPart& part : parts_) bytes += static_cast<int64_t>(part.documents.bytes_before_last());
+    return bytes;
+  }
   void AskShards(const routing::ChunkMap& map, Walk& walk) override;
 
  private:
+  bool HasEnough(const SortedPart& part) const { return limit_ > 0 && std::ssize(part.documents) >= skip_ + limit_; }
   void BeginRound();
   void Ask(Walk& walk, SortedPart* part);
   absl::Status Answered(Walk* walk, SortedPart* part, CallEnd how, const absl::Status& status,
                         v1::ShardSortedResponse& page);
   bool Divide();
-  WalkPage Merge();
+  WalkPage Merge(const Room& room);
   std::string Token() const;
   std::shared_ptr<const routing::ChunkMap> Map() const { return context_.environment->calls->table->Get(); }
 
@@ -64,6 +70,8 @@ class SortedOrder final : public WalkOrder {
   int64_t skip_;                    // this one and the next: what is left
   int64_t limit_;
   std::vector<SortedPart> parts_;
+  bool has_sorted_ = false;  // a shard
+  bool is_sorted_whole_ = false;
   Budget::Share memory_{context_.environment->pipeline_memory};
   std::optional<v1::SortedPlace> last_;  // of the last document that was given
 
@@ -76,7 +84,7 @@ class SortedOrder final : public WalkOrder {
   std::optional<v1::SortedOrder> order_chosen_;
 };
 
-absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take() {
+absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take(const Room& room) {
   if (answered_ < round_.size()) return std::nullopt;
   TERRANE_RETURN_IF_ERROR(error_);
   if (no_order_ && last_) return Unavailable("the index that this search read was dropped; search again");
@@ -89,7 +97,11 @@ absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take() {
   if (no_order_ || (has_asked && !last_ && !memory_.Resize(BytesOfWholeSorts(parts_))))
     return WalkPage{.is_last = true, .no_order = true};
   if (order_chosen_ && !request_.has_order()) request_.mutable_order()->Swap(&*order_chosen_);
-  WalkPage page = Merge();
+  const bool is_whole = has_sorted_ && std::ranges::all_of(parts_, [this](const SortedPart& part) {
+                          return part.done || HasEnough(part);
+                        });
+  WalkPage page = Merge(room);
+  is_sorted_whole_ = page.is_sorted_whole = is_sorted_whole_ || is_whole;
   page.sorted_token = Token();
   return page;
 }
@@ -98,8 +110,7 @@ absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take() {
 void SortedOrder::BeginRound() {
   asked_ = answered_ = 0;
   for (SortedPart& part : parts_) {
-    const bool enough = limit_ > 0 && std::ssize(part.documents) >= skip_ + limit_;
-    if (!part.done && !enough && part.documents.size() <= part.last_page / 2) round_.push_back(&part);
+    if (!part.done && !HasEnough(part) && part.documents.size() <= part.last_page / 2) round_.push_back(&part);
   }
 }
 
@@ -146,6 +157,7 @@ absl::Status SortedOrder::Answered(Walk* walk, SortedPart* part, CallEnd how, co
   }
   TERRANE_RETURN_IF_ERROR(status);
   walk->StayInCollection();
+  has_sorted_ = has_sorted_ || page.work().sorts();
   if (page.skipped() > 0) skip_ -= std::min(skip_, page.skipped());  // it is the only part
   part->done = page.done();
   part->last_page = static_cast<size_t>(page.documents_size()) + static_cast<size_t>(page.place_ends_size()) / 3;
@@ -175,7 +187,7 @@ bool SortedOrder::Divide() {
 }
 
 // Takes the next documents, as far as they are known.
-WalkPage SortedOrder::Merge() {
+WalkPage SortedOrder::Merge(const Room& room) {
   WalkPage page{.skips = skip_ > 0};
   std::vector<SortedPart*> heap;
   std::optional<SortedPlaceView> known;  // the parts that wait for a page have nothing up to here
@@ -194,6 +206,9 @@ WalkPage SortedOrder::Merge() {
   std::optional<SortedPlaceView> last;
   while (!page.is_last && !heap.empty() && page.documents.bytes() < size_t{kSortedAnswerBytes}) {
     if (known && ComesBefore(*known, heap.front()->documents.first_place(), request_.order().descending_keys())) break;
+    page.is_full =
+        skip_ == 0 && !room.Has(page.documents.size(), page.documents.bytes(), heap.front()->documents.first().size());
+    if (page.is_full) break;
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
     if (skip_ > 0) {
@@ -239,11 +254,9 @@ std::string SortedOrder::Token() const {
 
 }  // namespace
 
-std::shared_ptr<Walk> WalkInSortOrder(const StatementContext& context, std::function<MonotonicTime()> deadline,
+std::shared_ptr<Walk> WalkInSortOrder(const StatementContext& context, Walk::Settings settings,
                                       const std::vector<KeyRange>& ranges, v1::ShardSortedRequest request,
                                       std::function<void(const v1::SearchWork&)> note) {
-  Walk::Settings settings{context.environment->calls, context.Scope(), std::move(deadline)};
-  settings.scope.may_read_frozen = request.has_after();
   auto order =
       std::make_unique<SortedOrder>(context, settings.ShardsAtOnce(), ranges, std::move(request), std::move(note));
   return std::make_shared<Walk>(std::move(settings), std::move(order));

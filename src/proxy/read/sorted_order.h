@@ -10,10 +10,9 @@
 
 namespace terrane::proxy {
 
-// `request` lacks the routes. Its `limit` does not include its `skip`. `deadline` is that of the next request. `note` sees the
-// work of each answer; it can be null.
-std::shared_ptr<Walk> WalkInSortOrder(const StatementContext& context, std::function<MonotonicTime()> deadline,
+// `request` lacks the routes. Its `limit` does not include its `skip`. `note` sees the work of each answer; it can be null.
+std::shared_ptr<Walk> WalkInSortOrder(const StatementContext& context, Walk::Settings settings,
                                       const std::vector<KeyRange>& ranges, v1::ShardSortedRequest request,
-                                      std::function<void(const v1::SearchWork&)> note = nullptr);
+                                      std::function<void(const v1::SearchWork&)> note);
 
 }  // namespace terrane::proxy

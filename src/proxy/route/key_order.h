@@ -14,14 +14,20 @@ namespace terrane::proxy {
 template <typename Request, typename Response>
 class KeyOrder final : public WalkOrder {
  public:
-  KeyOrder(size_t shards, std::deque<WalkPiece> pieces, ShardMethod<Request, Response> method, Request request,
-           std::function<void(Response&)> take)
-      : slots_(std::move(pieces), LimitsOf(request, shards)),
+  KeyOrder(const Walk::Settings& settings, std::deque<WalkPiece> pieces, ShardMethod<Request, Response> method,
+           Request request, std::function<void(Response&)> take)
+      : slots_(std::move(pieces), LimitsOf(request, settings.ShardsAtOnce())),
+        follows_keys_(settings.follows_keys),
         method_(method),
         request_(std::move(request)),
         take_(std::move(take)) {}
 
-  absl::StatusOr<std::optional<WalkPage>> Take() override { return slots_.Take(); }
+  absl::StatusOr<std::optional<WalkPage>> Take(const Room& room) override {
+    std::optional<WalkPage> page = slots_.Take(room);
+    if (page) page->began = request_.search().began();
+    return page;
+  }
+  int64_t BytesAhead() const override { return slots_.BytesAhead(); }
   void AskShards(const routing::ChunkMap& map, Walk& walk) override {
     for (RangeBatch& batch : slots_.Ask(map, walk.collection()))
       Ask(walk, std::make_shared<RangeBatch>(std::move(batch)));
@@ -70,8 +76,12 @@ class KeyOrder final : public WalkOrder {
     }
     if (how != CallEnd::kReplan) {
       if (status.ok() && kHasDocuments) walk->StayInCollection();
+      if (status.ok() && follows_keys_ && request_.search().began() == 0) {
+        const v1::ReadTimes& times = response.times();
+        request_.mutable_search()->set_began(times.moment() != 0 ? times.moment() : times.applied());
+      }
       if (status.ok()) return slots_.Answered(*batch, Read(response));
-      if (!kHasDocuments || slots_.IsFirst(*batch)) return status;
+      if (!kHasDocuments || slots_.IsFirst(*batch) || IsMomentPassed(status)) return status;
       batch->slots[0]->only_first = true;  // the statement may never need this range
     }
     RangeSlots::Reopen(*batch);
@@ -97,6 +107,7 @@ class KeyOrder final : public WalkOrder {
   }
 
   RangeSlots slots_;
+  const bool follows_keys_;
   const ShardMethod<Request, Response> method_;
   Request request_;
   const std::function<void(Response&)> take_;
@@ -108,8 +119,8 @@ template <typename Request, typename Response>
 std::shared_ptr<Walk> WalkInKeyOrder(Walk::Settings settings, std::deque<WalkPiece> pieces,
                                      ShardMethod<Request, Response> method, Request request,
                                      std::type_identity_t<std::function<void(Response&)>> take = nullptr) {
-  auto order = std::make_unique<KeyOrder<Request, Response>>(settings.ShardsAtOnce(), std::move(pieces), method,
-                                                             std::move(request), std::move(take));
+  auto order = std::make_unique<KeyOrder<Request, Response>>(settings, std::move(pieces), method, std::move(request),
+                                                             std::move(take));
   return std::make_shared<Walk>(std::move(settings), std::move(order));
 }
 

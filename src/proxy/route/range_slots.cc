@@ -37,6 +37,7 @@ void AddOtherRange(CollectionId collection, const routing::ChunkRoute& route, co
 RangeSlots::RangeSlots(std::deque<WalkPiece> pieces, Limits limits) : left_(limits) {
   for (WalkPiece& piece : pieces) slots_.push_back({std::move(piece)});
   if (left_.limit > INT64_MAX - left_.skip) left_.limit = 0;  // no collection has so many documents
+  if (left_.skip == 0 && !slots_.empty()) after_last_ = slots_.front().piece;
 }
 
 void RangeSlots::FitToChunk(Slot slot, const KeyRange& chunk) {
@@ -150,7 +151,7 @@ absl::Status RangeSlots::Answered(const RangeBatch& batch, RangeAnswer whole) {
 }
 
 // Takes what the limit and the size of a page allow. An older shard names no places, so its page is not cut by size.
-void RangeSlots::TakeDocuments(RangeSlot* slot, WalkPage* page) {
+void RangeSlots::TakeDocuments(const Room& room, RangeSlot* slot, WalkPage* page) {
   PackedStrings& all = slot->answer->documents;
   const auto skipped = static_cast<int>(std::min<int64_t>(left_.skip, slot->end - slot->next));
   left_.skip -= skipped;
@@ -158,8 +159,10 @@ void RangeSlots::TakeDocuments(RangeSlot* slot, WalkPage* page) {
   const int most =
       left_.limit > 0 ? first + static_cast<int>(std::min<int64_t>(left_.limit, slot->end - first)) : slot->end;
   const auto has_room = [&](int end) {
-    return end > slot->answer->place_ends.size() ||
-           page->documents.bytes() + all.Slice(first, end).size() < size_t{kRangePageBytes};
+    if (end > slot->answer->place_ends.size()) return true;
+    const size_t used = page->documents.bytes() + all.Slice(first, end).size();
+    page->is_full = !room.Has(page->documents.size() + static_cast<size_t>(end - first), used, all[end].size());
+    return !page->is_full && used < size_t{kRangePageBytes};
   };
   for (slot->next = first; slot->next < most && has_room(slot->next);) ++slot->next;
   if (left_.limit > 0) {
@@ -173,25 +176,43 @@ void RangeSlots::TakeDocuments(RangeSlot* slot, WalkPage* page) {
   }
 }
 
-std::optional<WalkPage> RangeSlots::Take() {
+int64_t RangeSlots::BytesAhead() const {
+  int64_t bytes = 0;
+  for (const RangeSlot& slot : slots_) {
+    if (slot.next < slot.end) bytes += std::ssize(slot.answer->documents.Slice(slot.next, slot.end));
+  }
+  return bytes;
+}
+
+std::optional<WalkPage> RangeSlots::Take(const Room& room) {
   if (!slots_.empty() && slots_.front().answer == nullptr) return std::nullopt;
   WalkPage page;
   for (; !slots_.empty() && slots_.front().answer != nullptr; slots_.pop_front()) {
     RangeSlot& slot = slots_.front();
     if (slot.next == slot.end) continue;
     if (page.is_last || page.documents.bytes() >= size_t{kRangePageBytes}) break;
-    TakeDocuments(&slot, &page);
-    if (slot.next == slot.end) continue;
-    if (const RangeAnswer& answer = *slot.answer; slot.next <= answer.place_ends.size()) {
-      const std::string_view places = std::string_view(answer.places).substr(0, answer.place_ends[slot.next - 1]);
-      ResumeAfter(places.substr(std::min<size_t>(places.size(), slot.next > 1 ? answer.place_ends[slot.next - 2] : 0)),
-                  &slot.piece);
+    const int first = slot.next;
+    TakeDocuments(room, &slot, &page);
+    if (slot.next > first) {
+      const RangeAnswer& answer = *slot.answer;
+      const bool has_place = slot.next <= answer.place_ends.size();
+      const std::string_view places =
+          std::string_view(answer.places).substr(0, has_place ? answer.place_ends[slot.next - 1] : 0);
+      const size_t begin = has_place && slot.next > 1 ? answer.place_ends[slot.next - 2] : 0;
+      after_last_.reset();
+      if (has_place && ResumeAfter(places.substr(std::min(places.size(), begin)), &slot.piece))
+        after_last_ = slot.piece;
     }
-    break;
+    if (slot.next < slot.end) break;
+  }
+  // A search that continues must not pass over what is inserted behind the last document.
+  if (after_last_ && (page.is_last || page.is_full || (!page.documents.empty() && !slots_.empty()))) {
+    page.rest = after_last_;
+  } else if (!slots_.empty()) {
+    page.rest = slots_.front().piece;
   }
   page.is_last = page.is_last || slots_.empty();
   page.skips = left_.skip > 0;
-  if (!slots_.empty()) page.rest = slots_.front().piece;
   return page;
 }
 

@@ -69,16 +69,18 @@ class RangeSlots {
   bool IsFirst(const RangeBatch& batch) const { return batch.slots[0] == slots_.begin(); }
 
   // nullopt: the first range has not answered.
-  std::optional<WalkPage> Take();
+  std::optional<WalkPage> Take(const Room& room = {});
+  int64_t BytesAhead() const;
 
  private:
   using Slot = std::list<RangeSlot>::iterator;
   void FitToChunk(Slot slot, const KeyRange& chunk);
-  void TakeDocuments(RangeSlot* slot, WalkPage* page);
+  void TakeDocuments(const Room& room, RangeSlot* slot, WalkPage* page);
   void SetLimits(size_t shards, RangeBatch* batch) const;
 
   std::list<RangeSlot> slots_;  // in key order
   Limits left_;
+  std::optional<WalkPiece> after_last_;  // of the documents that were taken; nullopt: not known
 };
 
 }  // namespace terrane::proxy

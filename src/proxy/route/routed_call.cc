@@ -1,6 +1,7 @@
 #include "proxy/route/routed_call.h"
 
 #include "common/base/status.h"
+#include "common/limits/feature_level.h"
 #include "net/frames/errors.h"
 #include "net/frames/loop.h"
 #include "net/frames/missing_shards.h"
@@ -161,7 +162,7 @@ void RoutedCall::Attempt() {
     return Refresh();
   }
   if (!Fits(*route)) return End(CallEnd::kReplan, absl::OkStatus());
-  needs_whole_commits_ = !write_ && !in_transaction() && map->IsInSpreadDatabase(scope_.collection);
+  has_older_shards_ = !in_transaction() && map->feature_level() < kVersion03Level;
   route_ = *route;
   if (waits_for_moves_ && JoinHold()) return;
   Send(now);
@@ -202,6 +203,11 @@ void RoutedCall::Send(MonotonicTime now) {
     own_stub_.reset();
     own_stub_ = environment_->links->OwnConnection(endpoint_);
     if (own_stub_ == nullptr) return Pause();  // too many have one
+  }
+  if (scope_.moment != nullptr) {
+    const absl::StatusOr<Moment::Stamp> stamp = scope_.moment->Begin(route_.shard);
+    if (!stamp.ok()) return End(CallEnd::kAnswered, stamp.status());
+    stamp_ = *stamp;
   }
   transmission_.emplace(environment_->frames, link_, endpoint_, own_stub_.get(),
                         link_->replicated() ? std::min<MonotonicTime>(deadline_, now + attempt_timeout_) : deadline_);
@@ -256,6 +262,12 @@ void RoutedCall::End(CallEnd end, absl::Status status) {
 
 void RoutedCall::Answered(absl::Status status) {
   environment_->in_flight->Remove(&*transmission_);
+  if (scope_.moment != nullptr) {
+    const absl::Status held = scope_.moment->End(route_.shard, stamp_, status.ok() ? &Times() : nullptr);
+    // The shard may be unable to show an old version through a new index.
+    if (!held.ok() || rpc::ReasonOf(status) == v1::ErrorDetail::SNAPSHOT_UNAVAILABLE)
+      return End(CallEnd::kAnswered, MomentPassed());
+  }
   if (AnyReplica() && !SettlesFor(status)) NoteRead(status);
   shard_has_failed_ = false;
   if (frames::IsBroken(status)) ++broken_connections_;

@@ -24,6 +24,7 @@
 #include "net/rpc/unary.h"
 #include "proxy/route/answer_work.h"
 #include "proxy/route/holds.h"
+#include "proxy/route/moment.h"
 #include "proxy/route/route_refresher.h"
 #include "proxy/route/shard_links.h"
 #include "proxy/route/transmission.h"
@@ -99,6 +100,7 @@ struct CallScope {
   // Of the collection, when the statement has found it by its name. If the name gets another meaning, the call ends with
   // NameIsOutdated(), unless it `may_read_frozen`. nullopt: the call follows the collection under any name.
   std::optional<uint64_t> name_revision{};
+  std::shared_ptr<Moment> moment{};  // null: the shard reads its present
 };
 
 enum class CallEnd {
@@ -134,7 +136,11 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
 
  protected:
   RoutedCall(const CallEnvironment* environment, CallScope scope, std::string key, bool write)
-      : environment_(environment), scope_(scope), key_(std::move(key)), write_(write), backoff_(environment->retries) {}
+      : environment_(environment),
+        scope_(std::move(scope)),
+        key_(std::move(key)),
+        write_(write),
+        backoff_(environment->retries) {}
 
   // Sends the request with this route. `then` is called as Transmission::Send says.
   virtual void Transmit(Transmission* transmission, const routing::ChunkRoute& route,
@@ -155,6 +161,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   virtual SearchWork Work() const = 0;
   // As frames::Call::write_time.
   virtual uint64_t WriteTime() const = 0;
+  virtual const v1::ReadTimes& Times() const = 0;
   // Called exactly once, on a thread of gRPC, a loop, the timer or a worker. Must not block. The status can be shown to
   // applications.
   virtual void Ended(CallEnd end, absl::Status status) = 0;
@@ -162,7 +169,8 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
   uint64_t name_revision() const { return name_revision_; }
-  bool needs_whole_commits() const { return needs_whole_commits_; }
+  bool has_older_shards() const { return has_older_shards_; }
+  const Moment::Stamp& stamp() const { return stamp_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
   // As Transmit, for a statement of a transaction.
   void Evaluate(uint16_t method, const google::protobuf::MessageLite& request, const routing::DocumentNames& names,
@@ -223,9 +231,9 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   bool maybe_applied_ = false;
   bool by_name_ = false;
   bool waits_for_moves_ = true;
-  bool frozen_ = false;  // route_ is one of a frozen collection
-  // Applications that do not know of shards expect a commit to appear at once, as it did on one shard.
-  bool needs_whole_commits_ = false;
+  bool frozen_ = false;            // route_ is one of a frozen collection
+  bool has_older_shards_ = false;  // they wait for commits only if the read says so
+  Moment::Stamp stamp_;            // of the current attempt
   int quick_retries_ = 0;
   std::vector<std::string> replicas_tried_;      // for a read that any of them may answer
   std::string stale_replica_;                    // one of those, which has only been too stale
@@ -273,7 +281,7 @@ class ShardCall final : public RoutedCall {
   using Then = std::function<void(CallEnd, absl::Status, ShardCall&)>;
 
   ShardCall(const CallEnvironment* environment, CallScope scope, std::string key, bool write, Method method)
-      : RoutedCall(environment, scope, std::move(key), write), method_(method) {}
+      : RoutedCall(environment, std::move(scope), std::move(key), write), method_(method) {}
 
   Request request;
   Response response;
@@ -328,6 +336,10 @@ class ShardCall final : public RoutedCall {
     if constexpr (requires { response.write_time(); }) return response.write_time();
     return 0;
   }
+  const v1::ReadTimes& Times() const override {
+    if constexpr (requires { response.times(); }) return response.times();
+    return v1::ReadTimes::default_instance();
+  }
   void Ended(CallEnd end, absl::Status status) override {
     Then last = std::move(then);
     then = nullptr;
@@ -349,8 +361,9 @@ class ShardCall final : public RoutedCall {
       request.mutable_route()->set_user(caller->user());
     }
     if constexpr (requires { request.read(); }) {
-      if (needs_whole_commits() && request.read().mode() != v1::FOLLOWER)
-        request.mutable_read()->set_whole_commits(true);
+      if (has_older_shards() && request.read().mode() != v1::FOLLOWER) request.mutable_read()->set_whole_commits(true);
+      request.mutable_route()->set_moment(stamp().time);
+      request.mutable_route()->set_known_until(stamp().known_until);
     }
     request.mutable_route()->set_request(request_id());
   }

@@ -13,16 +13,16 @@ size_t Walk::Settings::ShardsAtOnce() const {
   return scope.caller != nullptr && scope.caller->attachment() != nullptr ? 1 : kMost;
 }
 
-void Walk::Next(OnPage then) {
+void Walk::Advance(const Room& room, OnPage then) {
   mutex_.lock();
+  room_ = room;
   waiting_ = std::move(then);
   AdvanceAndUnlock();
 }
 
-void Walk::ToEnd(std::function<void(absl::Status)> done) {
-  Next([self = shared_from_this(), done = std::move(done)](const absl::StatusOr<WalkPage>& page) {
-    page.ok() && !page->is_last ? self->ToEnd(done) : done(page.status());
-  });
+int64_t Walk::BytesAhead() {
+  const MutexLock lock(mutex_);
+  return order_->BytesAhead();
 }
 
 void Walk::Stop() {
@@ -39,7 +39,7 @@ void Walk::AdvanceAndUnlock() {
   MutexLock lock(mutex_, std::adopt_lock);
   if (waiting_ == nullptr) return;
   const std::shared_ptr<Walk> self = shared_from_this();
-  absl::StatusOr<std::optional<WalkPage>> page = error_.ok() ? order_->Take() : error_;
+  absl::StatusOr<std::optional<WalkPage>> page = error_.ok() ? order_->Take(room_) : error_;
   if (!page.ok() || page->has_value()) {
     if (!page.ok() || (*page)->is_last) StopLocked();
     const OnPage then = std::exchange(waiting_, nullptr);
@@ -49,6 +49,7 @@ void Walk::AdvanceAndUnlock() {
   const ptrdiff_t started = std::ssize(running_);
   order_->AskShards(*settings_.environment->table->Get(), *this);
   const std::vector<std::shared_ptr<RoutedCall>> calls(running_.begin() + started, running_.end());
+  if (calls.size() > 1 && settings_.scope.moment != nullptr) settings_.scope.moment->Choose();
   lock.unlock();
   for (const auto& call : calls) call->Start();
 }

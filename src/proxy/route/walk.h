@@ -21,7 +21,9 @@ class WalkOrder {
  public:
   virtual ~WalkOrder() = default;
   // nullopt: the next page needs more answers.
-  virtual absl::StatusOr<std::optional<WalkPage>> Take() = 0;
+  virtual absl::StatusOr<std::optional<WalkPage>> Take(const Room& room) = 0;
+  // Of the documents that wait.
+  virtual int64_t BytesAhead() const = 0;
   // Calls walk.Ask for each request that is due now.
   virtual void AskShards(const routing::ChunkMap& map, Walk& walk) = 0;
 };
@@ -29,22 +31,23 @@ class WalkOrder {
 // Keeps itself alive while requests are running. After the last page, an error or Stop, none of them refers to the caller.
 class Walk final : public std::enable_shared_from_this<Walk> {
  public:
-  using OnPage = std::function<void(absl::StatusOr<WalkPage>)>;
   struct Settings {
     size_t ShardsAtOnce() const;
 
     const CallEnvironment* environment = nullptr;
     CallScope scope;                          // its deadline is not used
     std::function<MonotonicTime()> deadline;  // for the next request
+    bool follows_keys = false;                // in key order: sets SearchOptions.began
   };
 
   Walk(Settings settings, std::unique_ptr<WalkOrder> order)
       : settings_(std::move(settings)), order_(std::move(order)) {}
 
-  // Calls `then` once, now or on any thread, when the walk has got further. The page may be empty. One call at a time.
-  void Next(OnPage then);
-  // Passes over all pages.
-  void ToEnd(std::function<void(absl::Status)> done);
+  // Awaitable. Yields a page on any thread when the walk has got further. The page may be empty. One call at a time.
+  auto Next(const Room& room = {}) {
+    return Callback<absl::StatusOr<WalkPage>>([this, room](auto then) { Advance(room, then); });
+  }
+  int64_t BytesAhead();
   // For a caller that wants no more pages.
   void Stop();
 
@@ -76,6 +79,9 @@ class Walk final : public std::enable_shared_from_this<Walk> {
   }
 
  private:
+  using OnPage = std::function<void(absl::StatusOr<WalkPage>)>;
+
+  void Advance(const Room& room, OnPage then);
   void Answered(const RoutedCall& call, CallEnd how, const absl::Status& status,
                 const std::function<absl::Status(CallEnd)>& take);
   void AdvanceAndUnlock() ABSL_UNLOCK_FUNCTION(mutex_);
@@ -86,6 +92,7 @@ class Walk final : public std::enable_shared_from_this<Walk> {
   const std::unique_ptr<WalkOrder> order_ ABSL_PT_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<RoutedCall>> running_ ABSL_GUARDED_BY(mutex_);
   OnPage waiting_ ABSL_GUARDED_BY(mutex_);
+  Room room_ ABSL_GUARDED_BY(mutex_);
   absl::Status error_ ABSL_GUARDED_BY(mutex_);
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;
 };

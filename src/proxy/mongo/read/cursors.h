@@ -39,13 +39,9 @@ struct Cursor {
   bool in_transaction = false;
   std::shared_ptr<proxy::InTransaction> snapshot;  // null: it reads the latest documents
   bool follows_own_writes = false;  // each batch is read when it is asked for, and sees its transaction's changes
-  bool has_sorted = false;          // a shard has had no index for the order
   access::Actions needs = access::action::kFind;  // one of them on the collection, for each batch
   std::shared_ptr<const v1::QueryShape> shape;    // of the query, in whose statistics all batches count
   std::shared_ptr<Results> results;
-  // Set: `results` has only the beginning of a find, and this request reads the rest. So a cursor that its client
-  // forgets after the first batch holds no pages.
-  std::optional<v1::FindRequest> rest;
   std::optional<std::chrono::nanoseconds> time_left;  // of maxTimeMS, which counts only while a command waits
   // Set instead of `results`: the cursor is a change stream, and this request reads its next events. The pointer does
   // not change after Cursors::Add.

@@ -27,8 +27,8 @@
 namespace terrane::mongo {
 namespace {
 
-// Sets the results of a cursor.
-using StartCursor = std::function<void(Cursor*)>;
+// Begins the statement of a cursor.
+using StartCursor = std::function<void(Results*, Cursor*)>;
 
 Results& NewResults(const Command& command, Cursor* cursor) {
   Shared& shared = command.shared;
@@ -39,12 +39,6 @@ Results& NewResults(const Command& command, Cursor* cursor) {
   cursor->results->call().AllowMissingShards(command.call().missing_shards());
   cursor->results->call().waivers() = command.call().waivers();
   return *cursor->results;
-}
-
-void StartFind(const Command& command, v1::FindRequest find, Cursor* cursor) {
-  Results& results = NewResults(command, cursor);
-  results.find = std::move(find);
-  command.shared.proxy.documents->Find(&results.find, cursor->results);
 }
 
 v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pipeline, const CursorOptions& options) {
@@ -58,62 +52,10 @@ v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pi
 }
 
 StartCursor StartPipeline(Command& command, v1::AggregateRequest request) {
-  return [&command, request = std::move(request)](Cursor* cursor) {
-    Results& results = NewResults(command, cursor);
-    results.aggregate = request;
-    command.shared.proxy.documents->Aggregate(&results.aggregate, cursor->results);
+  return [&command, request = std::move(request)](Results* results, Cursor* cursor) {
+    results->aggregate = request;
+    command.shared.proxy.documents->Aggregate(&results->aggregate, cursor->results);
   };
-}
-
-// Reads only `wanted` documents of the find, and leaves the others to StartRest.
-void StartPart(const Command& command, v1::FindRequest find, int64_t wanted, Cursor* cursor) {
-  cursor->rest.reset();
-  if (find.limit() == 0 || find.limit() > wanted) {
-    cursor->rest = find;
-    cursor->rest->clear_skip();
-    if (find.limit() != 0) cursor->rest->set_limit(find.limit() - wanted);
-    find.set_limit(wanted);
-  }
-  StartFind(command, std::move(find), cursor);
-}
-
-// Without an index, each part would sort all again. So the sort begins anew, and gives all documents from this batch on.
-void StartWholeSort(const Command& command, Cursor* cursor, Batch* batch) {
-  v1::FindRequest find = cursor->results->find;
-  const int64_t given = find.limit() - std::ssize(batch->documents);
-  const int64_t later = std::exchange(cursor->rest, std::nullopt).value_or(v1::FindRequest()).limit();
-  find.set_skip(find.skip() + given);
-  find.set_limit(later == 0 ? 0 : later + std::ssize(batch->documents));
-  batch->Clear();
-  cursor->follows_own_writes = false;
-  StartFind(command, std::move(find), cursor);
-}
-
-enum class Rest { kNone, kStarted, kLeftToNextBatch };
-
-// With small batches, a client expects each to be read when it asks for it.
-Rest StartRest(const Command& command, Cursor* cursor, Batch* batch) {
-  constexpr int64_t kLeastBatchToReadAhead = 1000;
-  const std::optional<std::string> token = cursor->results->TokenAtLimit();
-  if (!cursor->rest || !token) return Rest::kNone;
-  const bool is_first_sorted_part = !cursor->rest->sort().empty() && cursor->rest->resume_token().empty();
-  if (is_first_sorted_part && (token->empty() || cursor->has_sorted)) {
-    StartWholeSort(command, cursor, batch);
-    return Rest::kStarted;
-  }
-  if (token->empty()) return Rest::kNone;
-  int64_t wanted = std::max<int64_t>(batch->most_documents, 1);
-  if (cursor->follows_own_writes) {
-    wanted = batch->most_documents - std::ssize(batch->documents);
-    if (wanted == 0) return Rest::kLeftToNextBatch;
-    cursor->snapshot = command.transaction->ForCursor();
-  }
-  v1::FindRequest rest = *std::exchange(cursor->rest, std::nullopt);
-  rest.set_resume_token(*token);
-  const bool reads_ahead =
-      cursor->follows_own_writes ? batch->most_documents == INT64_MAX : wanted >= kLeastBatchToReadAhead;
-  reads_ahead ? StartFind(command, std::move(rest), cursor) : StartPart(command, std::move(rest), wanted, cursor);
-  return Rest::kStarted;
 }
 
 Task AwaitPage(Command& command, Cursor* cursor) {
@@ -144,16 +86,18 @@ absl::Status ReserveAnswer(size_t bytes, Budget::Share* memory) {
   return Error(Code::kExceededMemoryLimit, "too many large answers wait for their clients; try again later");
 }
 
+void ShortenIfCrowded(const Command& command, Batch* batch) {
+  const Budget& budget = command.shared.answer_memory;
+  if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
+}
+
 // Leaves cursor->results null if the batch is the last one.
 Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
-  Budget& budget = command.shared.answer_memory;
-  Budget::Share memory(&budget);
+  Budget::Share memory(&command.shared.answer_memory);
   while (true) {
-    if (batch->may_be_short && budget.used() > budget.limit() / 2) batch->most_bytes = kSmallBatchBytes;
+    ShortenIfCrowded(command, batch);
     const absl::StatusOr<Results::Filled> filled = cursor->results->Fill(batch);
-    SearchWork work = cursor->results->call().TakeWork();
-    cursor->has_sorted = cursor->has_sorted || work.sorts;
-    command.call().AddWork(std::move(work));
+    command.call().AddWork(cursor->results->call().TakeWork());
     TERRANE_CO_RETURN_IF_ERROR(ReserveAnswer(batch->bytes, &memory));
     if (const auto& missing = command.call().missing_shards();
         missing != nullptr && !filled.ok() && CodeOf(filled.status()) == Code::kMaxTimeMsExpired) {
@@ -161,21 +105,21 @@ Task FillBatch(Command& command, Cursor* cursor, Batch* batch) {
       cursor->results.reset();
       co_return absl::OkStatus();
     }
-    if (!filled.ok() || *filled == Results::Filled::kFull) co_return filled.status();
-    if (*filled == Results::Filled::kWaiting) {
-      TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
-    } else if (const Rest rest = StartRest(command, cursor, batch); rest != Rest::kStarted) {
-      if (rest == Rest::kNone) cursor->results.reset();
-      co_return absl::OkStatus();
-    }
+    if (filled.ok() && *filled == Results::Filled::kEnded) cursor->results.reset();
+    if (!filled.ok() || *filled != Results::Filled::kWaiting) co_return filled.status();
+    TERRANE_CO_RETURN_IF_ERROR(co_await AwaitPage(command, cursor));
   }
 }
 
 Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, Batch* batch) {
   cursor->time_left = command.max_time;
-  if (command.transaction != nullptr) cursor->snapshot = command.transaction->ForCursor();
+  if (command.transaction != nullptr)
+    cursor->snapshot = batch->reads_anew ? command.transaction->ForCall() : command.transaction->ForCursor();
   while (true) {
-    start(cursor);
+    Results& results = NewResults(command, cursor);
+    ShortenIfCrowded(command, batch);
+    results.AskFirstFor(*batch);
+    start(&results, cursor);
     const absl::Status status = co_await FillBatch(command, cursor, batch);
     if (!WasReplaced(command, status)) co_return status;
     cursor->results->Abandon(status);
@@ -191,7 +135,10 @@ absl::Status CheckCursorMemory(const Budget& memory) {
 
 Task AnswerWithCursor(Command& command, const StartCursor& start, const CursorOptions& options) {
   auto cursor = std::make_shared<Cursor>();
-  Batch batch{.most_documents = options.batch_size, .may_be_short = !options.single_batch};
+  cursor->follows_own_writes = command.transaction_id && command.FollowsMongoDb() && !options.single_batch;
+  Batch batch{.most_documents = options.batch_size,
+              .may_be_short = !options.single_batch,
+              .reads_anew = cursor->follows_own_writes};
   TERRANE_CO_RETURN_IF_ERROR(co_await FillFirstBatch(command, start, cursor.get(), &batch));
   absl::StatusOr<int64_t> id = 0;
   if (cursor->results != nullptr && !options.single_batch) {
@@ -233,23 +180,10 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
   }
 }
 
-bool MayBeView(const Command& command) {
-  const auto map = command.shared.proxy.routes->Get();
-  const routing::CollectionRoutes* const routes = map->FindCollection(command.collection);
-  return routes == nullptr || (routes->options != nullptr && routes->options->has_view_on());
-}
-
 Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
-  const StartCursor start = [&](Cursor* cursor) {
-    cursor->rest.reset();
-    const bool may_resume = !proxy::HintsOrder(find.search()) && !MayBeView(command) && !SortsByDistance(find.filter());
-    cursor->follows_own_writes =
-        may_resume && command.transaction_id && command.FollowsMongoDb() && !options.single_batch;
-    if (cursor->follows_own_writes) return StartPart(command, find, std::max<int64_t>(options.batch_size, 1), cursor);
-    // Only a snapshot can begin a sort again if that turns out to have no index. One more document tells whether the cursor
-    // stays open.
-    const bool resumes = may_resume && find.sort().empty();
-    resumes ? StartPart(command, find, options.batch_size + 1, cursor) : StartFind(command, find, cursor);
+  const StartCursor start = [&](Results* results, Cursor* cursor) {
+    results->find = find;
+    command.shared.proxy.documents->Find(&results->find, cursor->results);
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }
@@ -391,10 +325,10 @@ Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_
 }
 
 Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options) {
-  const StartCursor start = [&](Cursor* cursor) {
+  const StartCursor start = [&](Results* results, Cursor*) {
     proxy::FoundPage page;
     for (const std::string& one : std::exchange(documents, {})) page.documents.Add(one);
-    NewResults(command, cursor).WriteAndFinish(std::move(page), absl::OkStatus());
+    results->WriteAndFinish(std::move(page), absl::OkStatus());
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }
@@ -420,9 +354,9 @@ Task AnswerWithMore(Command& command, int64_t id, int64_t batch_size) {
   if (cursor->tail != nullptr) co_return co_await AnswerWithMoreOfTail(command, id, cursor->tail.get(), batch_size);
   command.call().AllowMissingShards(cursor->results->call().missing_shards());
   Batch batch{.most_documents = batch_size,
-              .is_streamed = command.request.allows_more_answers && !cursor->in_transaction};
-  absl::Status status = cursor->rest ? CheckCursorMemory(command.shared.cursor_memory) : absl::OkStatus();
-  if (status.ok()) status = co_await FillBatch(command, cursor, &batch);
+              .is_streamed = command.request.allows_more_answers && !cursor->in_transaction,
+              .reads_anew = cursor->follows_own_writes};
+  const absl::Status status = co_await FillBatch(command, cursor, &batch);
   const bool stays_open = status.ok() && cursor->results != nullptr;
   command.repeats = stays_open && batch.is_streamed;
   if (stays_open) {

@@ -3,14 +3,45 @@
 #include <utility>
 
 namespace terrane::mongo {
-namespace {
-
-constexpr size_t kElementBytes = 10;  // type and name of an element of the batch's array
-
-}  // namespace
 
 Results::Results(Budget* memory, CallCounter* running) : budget_(*memory), running_(running), memory_(memory) {
   running_->Begin();
+}
+
+proxy::Demand Results::DemandFor(const Batch& batch) const {
+  const proxy::Room room{batch.most_documents - (batch.most_documents != INT64_MAX ? std::ssize(batch.documents) : 0),
+                         batch.most_bytes - std::min(batch.most_bytes, batch.bytes), batch.documents.empty()};
+  return {room, &budget_, batch.may_be_short, batch.reads_anew};
+}
+
+void Results::AskFirstFor(const Batch& batch) {
+  const MutexLock lock(mutex_);
+  demand_ = DemandFor(batch);
+}
+
+std::optional<proxy::Demand> Results::FirstDemand() {
+  const MutexLock lock(mutex_);
+  return demand_;
+}
+
+void Results::EndBatch() {
+  MutexLock lock(mutex_);
+  demand_.reset();
+  has_batch_ = true;
+  const frames::Done waiter = std::exchange(waiter_, nullptr);
+  lock.unlock();
+  if (waiter) waiter(absl::OkStatus());
+}
+
+void Results::WhenWanted(Wanted then) {
+  MutexLock lock(mutex_);
+  if (error_.ok() && !demand_) {
+    wanted_ = std::move(then);
+    return;
+  }
+  const std::optional<proxy::Demand> demand = error_.ok() ? demand_ : std::nullopt;
+  lock.unlock();
+  then(demand);
 }
 
 absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
@@ -21,11 +52,12 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
   while (!pages_.empty() && !full()) {
     Page& page = pages_.front();
     const std::string_view document = (*page.documents)[page.next];
+    if (page.begins_moment && page.next == 0 && !batch->documents.empty() && batch->may_be_short) break;
     if (!batch->documents.empty() && batch->bytes + document.size() > batch->most_bytes) {
       bytes_ahead_ = static_cast<int64_t>(batch->most_bytes);
       break;
     }
-    batch->bytes += document.size() + kElementBytes;
+    batch->bytes += document.size() + proxy::Room::kBytesBeside;
     batch->documents.push_back(document);
     if (batch->pages.empty() || batch->pages.back() != page.documents) batch->pages.push_back(page.documents);
     if (++page.next < page.documents->size()) continue;
@@ -38,16 +70,21 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
     if (page.taken && WantsMore()) taken.push_back(std::exchange(page.taken, nullptr));
   }
   // A full batch waits too, so that the client learns of the end without another request.
-  const bool can_leave = !pages_.empty() || (batch->is_streamed && full());
+  const bool can_leave = std::exchange(has_batch_, false) || !pages_.empty() ||
+                         (batch->is_streamed && full() && find.collection().empty());
   const Filled filled = can_leave ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
+  if (filled == Filled::kWaiting && !demand_) demand_ = DemandFor(*batch);
+  const std::optional<proxy::Demand> demand = demand_;
+  const Wanted wanted = demand ? std::exchange(wanted_, nullptr) : nullptr;
   lock.unlock();
   for (const auto& then : taken) then(true);
+  if (wanted) wanted(demand);
   return filled;
 }
 
 void Results::WhenMore(frames::Done done) {
   MutexLock lock(mutex_);
-  if (pages_.empty() && running_ != nullptr && error_.ok()) {
+  if (pages_.empty() && !has_batch_ && running_ != nullptr && error_.ok()) {
     waiter_ = std::move(done);
     return;
   }
@@ -61,27 +98,22 @@ void Results::Abandon(absl::Status why) {
   call_.MarkCancelled();
   const std::deque<Page> pages = std::exchange(pages_, {});
   const frames::Done waiter = std::exchange(waiter_, nullptr);
+  const Wanted wanted = std::exchange(wanted_, nullptr);
   bytes_ = 0;
   memory_.Force(0);
   lock.unlock();
   for (const Page& page : pages) {
     if (page.taken) page.taken(false);
   }
+  if (wanted) wanted(std::nullopt);
   if (waiter) waiter(absl::OkStatus());
-}
-
-std::optional<std::string> Results::TokenAtLimit() {
-  const MutexLock lock(mutex_);
-  return received_ == find.limit() ? std::optional(token_) : std::nullopt;
 }
 
 bool Results::Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) {
   if (!error_.ok() || page->documents.empty()) return false;
   bytes_ += static_cast<int64_t>(page->documents.bytes());
   memory_.Force(bytes_);
-  received_ += std::ssize(page->documents);
-  token_ = std::move(page->resume_token);
-  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page->documents)), taken});
+  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page->documents)), taken, 0, page->begins_moment});
   return true;
 }
 

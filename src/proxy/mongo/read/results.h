@@ -1,5 +1,5 @@
-// The documents of a running find or aggregation that the client has not fetched yet. The statement pauses while two
-// pages wait here. For a client that takes whole batches of 16 MiB, it prepares the next one.
+// The documents of a running find or aggregation that the client has not fetched yet. A find reads each batch when it
+// is asked for. A pipeline pauses while two pages wait here, or a whole batch for a client that takes 16 MiB.
 #pragma once
 
 #include <deque>
@@ -26,6 +26,7 @@ struct Batch {
   size_t most_bytes = size_t{16} << 20;  // the first document may have more
   bool may_be_short = true;              // the client fetches the rest later
   bool is_streamed = false;              // the next batch follows without a request
+  bool reads_anew = false;               // as in proxy::Demand
   std::vector<std::string_view> documents;
   std::vector<std::shared_ptr<const PackedStrings>> pages;  // in which they lie
   size_t bytes = 0;
@@ -40,6 +41,8 @@ struct Batch {
 // Thread-safe.
 class Results final : public proxy::FindStream {
  public:
+  using Wanted = std::function<void(std::optional<proxy::Demand>)>;
+
   // `running` counts this object until its statement has finished. Both must live until then, and until Abandon.
   Results(Budget* memory, CallCounter* running);
 
@@ -58,20 +61,25 @@ class Results final : public proxy::FindStream {
   void WhenMore(frames::Done done);
   // Ends the statement and frees the documents.
   void Abandon(absl::Status why);
-  // After kEnded: the resume token, if the find has ended at its limit. Empty: it has no more matches, or cannot resume.
-  std::optional<std::string> TokenAtLimit();
+  // Call it before the statement begins.
+  void AskFirstFor(const Batch& batch);
 
   const frames::Call& call() const override { return call_; }
   void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override;
   void WriteAndFinish(proxy::FoundPage page, absl::Status status) override;
   void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
+  std::optional<proxy::Demand> FirstDemand() override;
+  void EndBatch() override;
+  void WhenWanted(Wanted then) override;
 
  private:
   struct Page {
     std::shared_ptr<const PackedStrings> documents;
     std::function<void(bool)> taken;  // null: the statement does not wait for it
     size_t next = 0;                  // the first document that is still here; there is at least one
+    bool begins_moment = false;
   };
+  proxy::Demand DemandFor(const Batch& batch) const;
   // Returns false if the page is not needed.
   bool Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool WantsMore() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
@@ -79,15 +87,16 @@ class Results final : public proxy::FindStream {
   }
 
   frames::Call call_{std::nullopt};
-  const Budget& budget_;
+  Budget& budget_;
   Mutex mutex_;
   CallCounter* running_ ABSL_GUARDED_BY(mutex_);  // null: the statement has finished
   int64_t bytes_ahead_ ABSL_GUARDED_BY(mutex_) = 0;
   Budget::Share memory_ ABSL_GUARDED_BY(mutex_);
   std::deque<Page> pages_ ABSL_GUARDED_BY(mutex_);
-  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;     // of pages_
-  int64_t received_ ABSL_GUARDED_BY(mutex_) = 0;  // documents
-  std::string token_ ABSL_GUARDED_BY(mutex_);     // of the last page
+  int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;                    // of pages_
+  std::optional<proxy::Demand> demand_ ABSL_GUARDED_BY(mutex_);  // set: a find has not answered it yet
+  bool has_batch_ ABSL_GUARDED_BY(mutex_) = false;               // it has, and Fill has not taken that
+  Wanted wanted_ ABSL_GUARDED_BY(mutex_);                        // set: the find waits for a demand
   absl::Status error_ ABSL_GUARDED_BY(mutex_);
   frames::Done waiter_ ABSL_GUARDED_BY(mutex_);
 };

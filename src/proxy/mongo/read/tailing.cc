@@ -7,7 +7,7 @@
 #include "proxy/mongo/admin.h"
 #include "proxy/mongo/server/system_collections.h"
 #include "proxy/read/collected_stream.h"
-#include "proxy/read/find_plan.h"
+#include "proxy/read/query_plan.h"
 
 namespace terrane::mongo {
 
