@@ -23,6 +23,7 @@ for patch in "${patches[@]}"; do
   flags=(--seeds "$seeds")
   [[ $name != unique_* ]] || flags+=(--unique)
   [[ $name != names_* ]] || flags+=(--names)
+  [[ $name != moments_* ]] || flags+=(--moments)
   if ! "$root/tests/support/planting.py" "$patch" "$root/build/release" "$work/$name" "$cache" bin/system_simulate; then
     echo "FAIL: $name: does not build"
     failed=1

@@ -36,12 +36,14 @@ SimulatedSystem::SimulatedSystem(const SystemOptions& given) : options(given), w
   bystander = std::make_unique<Bystander>(&world, "operator");
   if (options.unique) unique = std::make_shared<UniqueWorkload>(this);
   if (options.names) names = std::make_shared<NamesWorkload>(this);
+  if (options.moments) moments = std::make_shared<MomentsWorkload>(this);
   ChooseWeather();
 }
 
 SimulatedSystem::~SimulatedSystem() {
   if (unique != nullptr) unique->Stop();
   if (names != nullptr) names->Stop();
+  if (moments != nullptr) moments->Stop();
   for (const auto& proxy : proxies) proxy->Kill();
   for (const auto& replica : shard_replicas) replica->Kill();
   for (const auto& node : meta_nodes) node->Kill();
@@ -136,7 +138,13 @@ SystemResult SimulatedSystem::Run() {
     run_until([this, then = names->clients().acknowledged()] { return names->clients().acknowledged() >= then + 10; },
               kPatience, "no write finds its collection after the faults ended");
   }
+  if (moments != nullptr) {
+    run_until([this, then = moments->ledger().batches()] { return moments->ledger().batches() >= then + 5; }, kPatience,
+              "no search is answered after the faults ended");
+  }
   stopping = true;
+  run_until([this] { return moments == nullptr || moments->ended(); }, kPatience,
+            "a search, or a write beside it, does not end after the faults did");
   run_until([this] { return names == nullptr || names->ended(); }, kPatience,
             "a rename, or a request by name, does not end after the faults did");
   run_until([this] { return unique == nullptr || unique->ended(); }, kPatience,
@@ -163,12 +171,13 @@ SystemResult SimulatedSystem::Run() {
       ++answers;
     });
   }
-  bool judged = options.unique || options.names;
+  bool judged = options.HasOwnClients();
   if (!world.failed() && !judged) transactions.Judge([&judged] { judged = true; });
   run_until([&] { return judged && answers == keys.size(); }, kPatience, "the last reads do not end");
   run_until([this] { return MetaLeader() != nullptr; }, kPatience, "no metadata node leads after the faults ended");
   if (!world.failed()) ledger.CheckAtEnd();
   if (!world.failed() && names != nullptr) names->ledger().CheckAtEnd();
+  if (!world.failed() && moments != nullptr) moments->ledger().CheckAtEnd();
   SystemResult result;
   result.failure = world.failure();
   result.probes = world.probes();

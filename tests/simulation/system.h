@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "simulation/moments/system_moments.h"
 #include "simulation/names/system_names.h"
 #include "simulation/shard/system_shard.h"
 #include "simulation/system_ledger.h"
@@ -98,6 +99,9 @@ struct SimulatedSystem {
   void ChooseWeather();
   void NextFault();
   void KillSomeone();
+  void HandOver(RaftReplica* leader);
+  // Another leader or owner is about to take over this range. Clients read it now.
+  void BeforeSuccession(const RaftGroup& shard, const KeyRange& range);
   void Restart(Process* process, Time after);
   void Partition();
   void ForgottenPromise(const RaftGroup& group);
@@ -132,8 +136,9 @@ struct SimulatedSystem {
   std::unique_ptr<Bystander> bystander;
   std::vector<Client> clients;
   TransactionWorkload transactions{this};
-  std::shared_ptr<UniqueWorkload> unique;  // null without SystemOptions::unique
-  std::shared_ptr<NamesWorkload> names;    // null without SystemOptions::names
+  std::shared_ptr<UniqueWorkload> unique;    // null without SystemOptions::unique
+  std::shared_ptr<NamesWorkload> names;      // null without SystemOptions::names
+  std::shared_ptr<MomentsWorkload> moments;  // null without SystemOptions::moments
 
   // What the seed chose.
   Time rest_until{0};  // clients and operators do nothing before

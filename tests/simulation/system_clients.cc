@@ -93,6 +93,7 @@ void SimulatedSystem::SetUp() {
     }
     if (unique != nullptr) return unique->Begin();
     if (names != nullptr) return names->Begin();
+    if (moments != nullptr) return moments->Begin();
     command.mutable_create_collection()->set_name(kCollection);
     command.mutable_create_collection()->set_shard_key(ShardKeySpec());
     command.mutable_create_collection()->add_split_points(KeyOf("e"));
@@ -104,7 +105,7 @@ void SimulatedSystem::SetUp() {
     });
   };
   (*register_shard)(0);
-  if (unique != nullptr || names != nullptr) return;
+  if (options.HasOwnClients()) return;
   for (const char* name : kLists) ledger.AddList(KeyOf(name));
   for (size_t i = 0; i < kClients; ++i) {
     Client client;

@@ -158,6 +158,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
     if (entry.has_prepare() || entry.transaction().has_prepared()) system_.AimAtProxy();
     if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), entry, leader_lags);
     if (system_.names != nullptr) return system_.names->ledger().Applied(replica.shard(), entry);
+    if (system_.moments != nullptr) return system_.moments->ledger().Applied(replica.shard(), entry);
     return system_.transactions.Applied(replica.shard(), entry);
   }
   if (entry.has_expire_retries()) return world.Probe("outcomes expired");
@@ -174,6 +175,7 @@ void SystemLedger::ShardApplied(ShardReplica& replica, Position position, const 
     }
     if (system_.unique != nullptr) return system_.unique->ledger().Applied(replica.shard(), whole, leader_lags);
     if (system_.names != nullptr) return system_.names->ledger().Applied(replica.shard(), whole);
+    if (system_.moments != nullptr) return system_.moments->ledger().Applied(replica.shard(), whole);
     system_.transactions.Applied(replica.shard(), whole);
     return WriteApplied(whole.write(), entry.hybrid_time());
   }

@@ -31,11 +31,15 @@ void SimulatedSystem::ChooseWeather() {
   }
   think_max = world.Chance(700) ? 100ms : 20ms;
   fault_pause_max = world.Chance(500) ? 700ms : 250ms;
-  if (!options.unique && !options.names) return;
+  if (!options.HasOwnClients()) return;
   index_permille = 0;
   outcomes_expire = false;  // its writes are repeated for longer
-  split_permille += 200;    // a spread collection begins with one chunk
-  fault_pause_max *= 3;     // most of its writes need several shards
+  if (moments != nullptr) {
+    for (Process* process : Everybody()) moments->SetClock(process);
+    return;
+  }
+  split_permille += 200;  // a spread collection begins with one chunk
+  fault_pause_max *= 3;   // most of its writes need several shards
 }
 
 RaftReplica* SimulatedSystem::SomeReplica() {
@@ -70,15 +74,11 @@ void SimulatedSystem::NextFault() {
     if (victim->alive()) victim->Pause(world.now() + world.Between(20ms, 1200ms));
     return;
   }
-  if (choice < 75) {
-    if (&victim->group() != &meta_group) transactions.Glance(shard::ToProto(KeyRange{KeyOf("a"), KeyOf("z")}));
-    return world.After(world.Between(0ms, 8ms), [victim] {
-      if (victim->alive() && !victim->paused() && victim->core()->IsLeader()) victim->Transfer();
-    });
-  }
+  if (choice < 75) return HandOver(victim);
   if (choice < 85) return victim->SlowDisk(world.now() + world.Between(100ms, 900ms));
   if (choice < 88) {
     world.Probe("wall clock jumped");
+    if (moments != nullptr) return moments->SetClock(world.Chance(300) ? AnyProxy() : static_cast<Process*>(victim));
     return victim->JumpWall(world.random().Between(-3000, 3000));
   }
   if (choice < 91) return ForgottenPromise(victim->group());
@@ -88,6 +88,25 @@ void SimulatedSystem::NextFault() {
   weather.duplicate_permille = world.Chance(500) ? world.random().Below(60) : 0;
   weather.late_permille = world.Chance(400) ? world.random().Below(50) : 0;
   weather.delay_max = world.Chance(700) ? 2ms : 40ms;
+}
+
+void SimulatedSystem::HandOver(RaftReplica* leader) {
+  if (&leader->group() != &meta_group) BeforeSuccession(leader->group(), KeyRange{KeyOf("a"), KeyOf("z")});
+  world.After(world.Between(0ms, 8ms), [this, leader] {
+    if (!leader->alive() || leader->paused() || !leader->core()->IsLeader()) return;
+    leader->Transfer();
+    // As in a rolling restart. Then no refusal tells a proxy the former leader's time.
+    if (moments == nullptr || world.Chance(300)) return;
+    world.After(world.Between(2ms, 8ms), [this, leader] {
+      if (!faults || !leader->alive()) return;
+      leader->Kill();
+      Restart(leader, world.Between(100ms, 500ms));
+    });
+  });
+}
+
+void SimulatedSystem::BeforeSuccession(const RaftGroup& shard, const KeyRange& range) {
+  moments != nullptr ? moments->Straddle(shard, range) : transactions.Glance(shard::ToProto(range));
 }
 
 void SimulatedSystem::Restart(Process* process, Time after) {

@@ -27,6 +27,15 @@ absl::StatusOr<migration::StepAnswer> OperatorTask::SendStep(const std::string& 
   return AwaitAnswer<migration::StepAnswer>(send, 1s);
 }
 
+metadata::State::CollectionEntry OperatorTask::AwaitEntry(const v1::Collection& record) {
+  do {
+    const MetaNode* const leader = system_.MetaLeader();
+    const auto* const entry = leader != nullptr ? leader->state().FindCollection(CollectionId(record.id())) : nullptr;
+    if (entry != nullptr && entry->record.schema_revision() >= record.schema_revision()) return *entry;
+  } while (Rest(20ms));
+  return {};
+}
+
 void OperatorTask::CreateChunks(const metadata::State::CollectionEntry& entry) {
   for (const auto& [min, chunk] : entry.chunks) {
     while (!SendStep(chunk.shard(), metadata::CreateStep(entry.record, chunk)).ok() && Rest(20ms)) {

@@ -17,6 +17,8 @@ class OperatorTask : public BlockingTask {
 
   v1::CommandResult Command(const v1::MetadataCommand& command);
   absl::StatusOr<migration::StepAnswer> SendStep(const std::string& shard, const migration::StepRequest& step);
+  // As the leader has it, when it has this record or a later one.
+  metadata::State::CollectionEntry AwaitEntry(const v1::Collection& record);
   // Of a new collection, which is then ready.
   void CreateChunks(const metadata::State::CollectionEntry& entry);
   void AwaitLastLevelOnShards();

@@ -51,15 +51,11 @@ void DeliverCommit(ShardReplica* replica, uint16_t method, const Message& reques
   replica->After(delay, [=] { replica->Serve(method, *request, timeout, reply); });
 }
 
-// `time` is that of the request, and becomes that of the answer.
-ShardReplica::Reply<Message> ExchangeTimes(ShardReplica* replica, const std::shared_ptr<uint64_t>& time,
-                                           ShardReplica::Reply<Message> reply) {
-  replica->hybrid().ObserveForeign(*time);
-  return [replica, time, reply = std::move(reply)](const absl::StatusOr<Message>& answer) {
-    *time = replica->hybrid().Latest();
-    reply(answer);
-  };
-}
+// An answer as it travels, with the time in its header.
+struct TimedAnswer {
+  absl::StatusOr<Message> message;
+  uint64_t time = 0;
+};
 
 }  // namespace
 
@@ -80,19 +76,27 @@ class Proxy::Attempt final : public frames::Peer, public std::enable_shared_from
     const Message sent(request.New());
     sent->CheckTypeAndMergeFrom(request);
     const Time timeout = deadline - proxy_.Now();
-    // Connections carry hybrid times. Only the proxy's own transactions may count on that, so other seeds go without.
-    const bool has_times = proxy_.world().options().unique;
-    const auto time = std::make_shared<uint64_t>(has_times ? proxy_.hybrid_->Latest() : 0);
-    proxy_.world().Call<Message>(
+    const bool has_times = proxy_.world().options().CarriesTimes();
+    const uint64_t time = has_times ? proxy_.hybrid_->Latest() : 0;
+    const auto serve = [&replica = replica_, method, sent, timeout, has_times, time,
+                        arrived = std::make_shared<bool>()](const ShardReplica::Reply<TimedAnswer>& send) {
+      replica.hybrid().ObserveForeign(time);
+      const auto reply = [&replica, has_times, send](const absl::StatusOr<Message>& answer) {
+        send(TimedAnswer{answer, has_times ? replica.hybrid().Latest() : 0});
+      };
+      if (!IsStepOfCommit(method)) return replica.Serve(method, *sent, timeout, reply);
+      // The proxy takes the refusal of its only attempt as final. It may, because TCP delivers nothing twice.
+      if (!std::exchange(*arrived, true)) DeliverCommit(&replica, method, sent, timeout, reply);
+    };
+    const Time stall = proxy_.stalled_until_[replica_.shard()] - proxy_.world().now();
+    proxy_.world().Call<TimedAnswer>(
         &proxy_, &replica_, "request", timeout,
-        [&replica = replica_, method, sent, timeout, has_times, time, arrived = std::make_shared<bool>()](auto reply) {
-          if (has_times) reply = ExchangeTimes(&replica, time, std::move(reply));
-          if (!IsStepOfCommit(method)) return replica.Serve(method, *sent, timeout, std::move(reply));
-          // The proxy takes the refusal of its only attempt as final. It may, because TCP delivers nothing twice.
-          if (!std::exchange(*arrived, true)) DeliverCommit(&replica, method, sent, timeout, std::move(reply));
+        [&replica = replica_, serve, stall](const ShardReplica::Reply<TimedAnswer>& send) {
+          stall > Time(0) ? replica.After(stall, [serve, send] { serve(send); }) : serve(send);
         },
-        [self = shared_from_this(), call, time](absl::StatusOr<Message> answer) {
-          self->proxy_.hybrid_->ObserveForeign(*time);
+        [self = shared_from_this(), call](const absl::StatusOr<TimedAnswer>& timed) {
+          if (timed.ok()) self->proxy_.hybrid_->ObserveForeign(timed->time);
+          const absl::StatusOr<Message> answer = timed.ok() ? timed->message : timed.status();
           self->proxy_.attempts_.erase(self->number_);
           self->proxy_.Answer(
               [&] { self->End(call, answer.status(), {.message = answer.ok() ? answer->get() : nullptr}); },
@@ -107,40 +111,35 @@ class Proxy::Attempt final : public frames::Peer, public std::enable_shared_from
   const uint64_t number_;
 };
 
-// The stream of a Find. The client takes each page a little later.
+// The stream of a find or a pipeline. The client takes each page a little later.
+template <typename Request>
 class Proxy::Pages final : public proxy::FindStream {
  public:
-  using Done = std::function<void(absl::StatusOr<std::vector<std::string>>)>;
-
-  Pages(Proxy* proxy, const v1::FindRequest& request, Time timeout, Done done)
+  Pages(Proxy* proxy, const Request& request, Time timeout, PagesDone done)
       : request_(request), proxy_(*proxy), call_(proxy->Now() + timeout, std::nullopt, proxy), done_(std::move(done)) {}
-  const v1::FindRequest* request() const { return &request_; }
+  const Request* request() const { return &request_; }
 
   const frames::Call& call() const override { return call_; }
   void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override {
-    Take(page);
+    pages_.push_back(std::move(page));
     proxy_.timer_->After(proxy_.world().Between(0ms, 2ms), [then = std::move(then)] { then(true); });
   }
   void WriteAndFinish(proxy::FoundPage page, absl::Status status) override {
-    Take(page);
+    pages_.push_back(std::move(page));
     Finish(std::move(status));
   }
   void Finish(absl::Status status) override {
-    const Done done = std::exchange(done_, nullptr);
+    const PagesDone done = std::exchange(done_, nullptr);
     if (!done || !proxy_.alive()) return;
-    status.ok() ? done(std::move(documents_)) : done(std::move(status));
+    status.ok() ? done(std::move(pages_)) : done(std::move(status));
   }
 
  private:
-  void Take(const proxy::FoundPage& page) {
-    for (const std::string_view document : page.documents) documents_.emplace_back(document);
-  }
-
-  const v1::FindRequest request_;
+  const Request request_;
   Proxy& proxy_;
   const frames::Call call_;
-  std::vector<std::string> documents_;
-  Done done_;
+  std::vector<proxy::FoundPage> pages_;
+  PagesDone done_;
 };
 
 Proxy::Proxy(SimulatedSystem* system, std::string name) : Process(&system->world, std::move(name)), system_(*system) {}
@@ -153,6 +152,7 @@ void Proxy::OnBoot() {
       .holds = {.time = std::chrono::milliseconds(2500)},
       .channels = {},
       .clock = this,
+      .hybrid = world().options().CarriesTimes() ? hybrid_.get() : nullptr,
       .executor = executor_.get(),
       .timer = timer_.get(),
       .random = &world().random(),
@@ -172,6 +172,9 @@ void Proxy::OnBoot() {
 // All requests end, though no client gets the answers, in the order of ProxyServer::Stop.
 void Proxy::OnKill() {
   host_->Interrupt();
+  for (const auto& cursor : std::exchange(cursors_, {})) {
+    if (const auto open = cursor.lock()) open->Close();
+  }
   RunCancels();
   for (const auto& [number, attempt] : std::exchange(attempts_, {})) {
     if (const auto running = attempt.lock()) running->Leave();
@@ -199,9 +202,35 @@ void Proxy::Serve(uint16_t method, const google::protobuf::MessageLite& request,
       absl::OkStatus());
 }
 
-void Proxy::Find(const v1::FindRequest& request, Time timeout, Pages::Done reply) {
-  auto pages = std::make_shared<Pages>(this, request, timeout, std::move(reply));
+void Proxy::Find(const v1::FindRequest& request, Time timeout,
+                 std::function<void(absl::StatusOr<std::vector<std::string>>)> reply) {
+  Stream(request, timeout, [reply = std::move(reply)](const absl::StatusOr<std::vector<proxy::FoundPage>>& pages) {
+    if (!pages.ok()) return reply(pages.status());
+    std::vector<std::string> documents;
+    for (const proxy::FoundPage& page : *pages) {
+      for (const std::string_view document : page.documents) documents.emplace_back(document);
+    }
+    reply(std::move(documents));
+  });
+}
+
+void Proxy::Stream(const v1::FindRequest& request, Time timeout, PagesDone reply) {
+  auto pages = std::make_shared<Pages<v1::FindRequest>>(this, request, timeout, std::move(reply));
   host_->documents()->Find(pages->request(), pages);
+}
+
+void Proxy::Stream(const v1::AggregateRequest& request, Time timeout, PagesDone reply) {
+  auto pages = std::make_shared<Pages<v1::AggregateRequest>>(this, request, timeout, std::move(reply));
+  host_->documents()->Aggregate(pages->request(), pages);
+}
+
+std::shared_ptr<SimulatedCursor> Proxy::OpenCursor(const v1::FindRequest& request, proxy::Demand demand,
+                                                   std::chrono::milliseconds timeout, SimulatedCursor::Reply reply) {
+  demand.memory = &cursor_memory_;
+  auto cursor = std::make_shared<SimulatedCursor>(this, request, demand, timeout, std::move(reply));
+  cursors_.push_back(cursor);
+  host_->documents()->Find(cursor->request(), cursor);
+  return cursor;
 }
 
 void Proxy::DoEntryWork(const v1::EntryWork& work, std::function<void(v1::EntryReport)> reply) {

@@ -11,7 +11,9 @@
 #include "net/rpc/leader_tracker.h"
 #include "proxy/server/proxy_host.h"
 #include "simulation/shard/system_serve.h"
+#include "simulation/system_cursor.h"
 #include "simulation/system_executor.h"
+#include "simulation/system_raft.h"
 
 namespace terrane::simulation {
 
@@ -27,10 +29,20 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
   // The documents of all pages.
   void Find(const v1::FindRequest& request, Time timeout,
             std::function<void(absl::StatusOr<std::vector<std::string>>)> reply);
+  // The pages of a find or a pipeline.
+  using PagesDone = std::function<void(absl::StatusOr<std::vector<proxy::FoundPage>>)>;
+  void Stream(const v1::FindRequest& request, Time timeout, PagesDone reply);
+  void Stream(const v1::AggregateRequest& request, Time timeout, PagesDone reply);
+  // It is closed when the proxy dies.
+  std::shared_ptr<SimulatedCursor> OpenCursor(const v1::FindRequest& request, proxy::Demand demand,
+                                              std::chrono::milliseconds timeout, SimulatedCursor::Reply reply);
   // One step of 20 ms.
   void DoEntryWork(const v1::EntryWork& work, std::function<void(v1::EntryReport)> reply);
   // The hybrid time at which a transaction reads. 0: it has none here.
   uint64_t SnapshotOf(const v1::RetryId& transaction);
+  HybridClock& hybrid() { return *hybrid_; }
+  // No request reaches this shard before that time.
+  void StallLink(const RaftGroup& shard, Time until) { stalled_until_[shard.name] = until; }
   void OnWatchEvent(uint64_t stream, uint64_t number, const v1::WatchEvent& event);
 
   void OnKill() override;
@@ -44,6 +56,7 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
 
  private:
   class Attempt;
+  template <typename Request>
   class Pages;
 
   void Subscribe();
@@ -55,7 +68,10 @@ class Proxy final : public Process, public proxy::RouteRefresher, public frames:
   void Answer(const std::function<void()>& answer, const absl::Status& status);
 
   SimulatedSystem& system_;
+  std::map<std::string, Time> stalled_until_;  // by shard
+  Budget cursor_memory_{1 << 20};
   // Of this life.
+  std::vector<std::weak_ptr<SimulatedCursor>> cursors_;
   std::unique_ptr<HybridClock> hybrid_;
   std::unique_ptr<SimulatedExecutor> executor_;
   std::unique_ptr<SimulatedTimer> timer_;

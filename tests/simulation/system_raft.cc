@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "raft/replication/election_time.h"
 
 namespace terrane::simulation {
 
@@ -160,10 +161,9 @@ std::optional<MonotonicTime> RaftReplica::LeaderContact() const {
   return freshness_.as_of();
 }
 
-bool RaftReplica::HasLease() const {
-  if (!Serving()) return false;
-  const std::optional<MonotonicTime> until = core_->LeaseUntil();
-  return until && Now() < *until;
+std::chrono::nanoseconds RaftReplica::LeaseLeft() const {
+  const std::optional<MonotonicTime> until = Serving() ? core_->LeaseUntil() : std::nullopt;
+  return until && Now() < *until ? *until - Now() : std::chrono::nanoseconds(0);
 }
 
 void RaftReplica::ReadIndex(std::function<void(absl::Status)> done) {
@@ -343,7 +343,12 @@ void RaftReplica::AnnounceLeader() {
 
 void RaftReplica::Post(const raft::Message& message) {
   RaftReplica* to = Find(message.to);
-  world().Send(this, to, "raft", [to, message] { to->Deliver(message); });
+  const bool has_time =
+      world().options().CarriesTimes() && clock_of_entries() != nullptr && replication::CarriesTime(message);
+  world().Send(this, to, "raft", [to, message, time = has_time ? clock_of_entries()->Latest() : 0] {
+    if (time != 0) replication::TakeTimeOfElection(time, to->clock_of_entries());
+    to->Deliver(message);
+  });
 }
 
 void RaftReplica::Deliver(const raft::Message& message) {

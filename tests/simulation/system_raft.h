@@ -12,6 +12,7 @@
 #include <string>
 #include <vector>
 
+#include "common/base/hybrid_clock.h"
 #include "raft/core.h"
 #include "raft/invariants.h"
 #include "raft/replication/freshness.h"
@@ -51,7 +52,7 @@ class RaftReplica : public Process, public replication::ReplicatedLog {
   void Propose(Term term, std::string data, ProposeDone done, Early early) override;
   replication::LeaderState Leader() const override;
   void ReadIndex(std::function<void(absl::Status)> done) override;
-  bool HasLease() const override;
+  std::chrono::nanoseconds LeaseLeft() const override;
   Position Applied() const override;
   Position Committed() const override;
   std::optional<MonotonicTime> LeaderContact() const override;
@@ -97,6 +98,8 @@ class RaftReplica : public Process, public replication::ReplicatedLog {
   // Apply stopped at `entry`, because something must be fetched first; calls `again`, later, when it is here. False: it
   // is an error.
   virtual bool FetchForApply(const raft::Entry& entry, const absl::Status& status, std::function<void()> again) = 0;
+  // Null: the group has none.
+  virtual HybridClock* clock_of_entries() { return nullptr; }
   // Now and then.
   virtual void Upkeep() {}
   // For how long a proposal, and all after it, wait before they get into the log: mostly not at all.

@@ -1,5 +1,5 @@
 // system_simulate [--seeds N] [--first S] [--seed S] [--seconds T] [--ms M] [--no-moves] [--no-faults]
-//                 [--no-transactions] [--unique] [--names] [--keep-going] [--twice] [--trace]
+//                 [--no-transactions] [--unique] [--names] [--moments] [--keep-going] [--twice] [--trace]
 //
 // Runs N seeds of the simulation of the whole system and prints what they met. Exit code 1 with the seed and the
 // command that replays it at the first failure.
@@ -29,7 +29,7 @@ terrane::simulation::SystemOptions running;
 int Usage() {
   std::fputs(
       "usage: system_simulate [--seeds N] [--first S] [--seconds T] [--ms M] [--no-moves] [--no-faults]\n"
-      "                       [--no-transactions] [--unique] [--names] [--keep-going] [--twice] [--trace]\n"
+      "                       [--no-transactions] [--unique] [--names] [--moments] [--keep-going] [--twice] [--trace]\n"
       "  --seeds N     how many seeds (1000)      --first S     the first of them (1)\n"
       "  --seconds T   no more seeds after this time\n"
       "  --seed S      only this one              --ms M        virtual time before the faults of a seed end (2500)\n"
@@ -37,6 +37,7 @@ int Usage() {
       "  --no-transactions  only plain reads and writes\n"
       "  --unique      the clients compete for the values of a global unique index\n"
       "  --names       collections are renamed while proxies are cut off\n"
+      "  --moments     clients search several shards beside writers, and each batch must show one moment\n"
       "  --keep-going  name each seed that fails and go on\n"
       "  --twice       run each seed twice: it fails where the second run differs from the first\n"
       "  --trace       what happens, on stderr\n",
@@ -55,9 +56,11 @@ int main(int argc, char** argv) {
   for (int i = 1; i < argc; ++i) {
     const std::string flag = argv[i];
     if (flag == "--trace" || flag == "--no-moves" || flag == "--no-faults" || flag == "--keep-going" ||
-        flag == "--twice" || flag == "--no-transactions" || flag == "--unique" || flag == "--names") {
+        flag == "--twice" || flag == "--no-transactions" || flag == "--unique" || flag == "--names" ||
+        flag == "--moments") {
       if (flag == "--unique") running.unique = true;
       if (flag == "--names") running.names = true;
+      if (flag == "--moments") running.moments = true;
       if (flag == "--trace") running.trace = true;
       if (flag == "--no-moves") running.moves = false;
       if (flag == "--no-faults") running.faults = false;

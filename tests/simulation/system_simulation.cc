@@ -13,8 +13,8 @@ SystemResult RunSystemSimulation(const SystemOptions& options) {
 
 std::string ReplayCommand(const SystemOptions& options) {
   return StrCat("./dev simulate --seed ", options.seed, options.unique ? " --unique" : "",
-                options.names ? " --names" : "", options.faults ? "" : " --no-faults",
-                options.moves ? "" : " --no-moves", " --trace");
+                options.names ? " --names" : "", options.moments ? " --moments" : "",
+                options.faults ? "" : " --no-faults", options.moves ? "" : " --no-moves", " --trace");
 }
 
 const std::vector<std::string>& Probes::Names() {
@@ -188,6 +188,22 @@ const std::vector<std::string>& Probes::NamesOfRenames() {
   return names;
 }
 
+const std::vector<std::string>& Probes::NamesOfMoments() {
+  static const std::vector<std::string> names = {
+      "write beside searches acknowledged",
+      "commit beside searches acknowledged",
+      "documents counted",
+      "documents grouped",
+      "search continued",
+      "cursor continued",
+      "search straddles a change of leader or owner",
+      "batch shows one moment",
+      "batch took over a second",
+      "moments checked at the end",
+  };
+  return names;
+}
+
 uint64_t Probes::Count(const std::string& name) const {
   auto found = hits_.find(name);
   return found == hits_.end() ? 0 : found->second;
@@ -199,7 +215,11 @@ void Probes::Add(const Probes& other) {
 
 std::vector<std::string> Probes::NeverHit(const SystemOptions& options) const {
   std::vector<std::string> never;
-  for (const std::string& name : options.unique ? NamesOfUnique() : options.names ? NamesOfRenames() : Names()) {
+  const auto& expected = options.unique    ? NamesOfUnique()
+                         : options.names   ? NamesOfRenames()
+                         : options.moments ? NamesOfMoments()
+                                           : Names();
+  for (const std::string& name : expected) {
     if (Count(name) == 0) never.push_back(name);
   }
   return never;
@@ -217,7 +237,9 @@ std::string Probes::ToString(uint64_t seeds) const {
   for (const std::string& name : Names()) line(name);
   for (const auto& [name, count] : hits_) {
     if (std::ranges::count(Names(), name) > 0) continue;
-    const bool is_listed = std::ranges::count(NamesOfUnique(), name) + std::ranges::count(NamesOfRenames(), name) > 0;
+    const bool is_listed = std::ranges::count(NamesOfUnique(), name) + std::ranges::count(NamesOfRenames(), name) +
+                               std::ranges::count(NamesOfMoments(), name) >
+                           0;
     line(is_listed ? name : "(not in the list) " + name);
   }
   return out;

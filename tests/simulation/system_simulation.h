@@ -8,7 +8,7 @@
 // and the log below Raft. Written anew, because the product's have threads: the hosts of the other parts
 // (system_raft.h, system_shard.h, system_import.h, system_metadata.h, and the routes in system_proxy.h).
 //
-// What is checked is in system_ledger.h, system_transaction_ledger.h, system_unique_ledger.h and system_names_ledger.h.
+// What is checked is in system_ledger.h, and in the ledgers in the folders transactions, names and moments.
 // docs/internals/testing.md tells how to work with it.
 #pragma once
 
@@ -24,15 +24,19 @@ struct SystemOptions {
   int64_t fault_ms = 2500;  // virtual time before the faults end
   bool moves = true;
   bool transactions = true;
-  bool unique = false;  // instead of all other clients, those that compete for unique values (system_unique.h)
-  bool names = false;   // instead of all other clients, those whose collections are renamed (system_names.h)
+  bool unique = false;   // instead of all other clients, those that compete for unique values (system_unique.h)
+  bool names = false;    // instead of all other clients, those whose collections are renamed (system_names.h)
+  bool moments = false;  // instead of all other clients, those that search beside writers (system_moments.h)
   bool faults = true;
   bool trace = false;  // what happens, on stderr
   // The hash after each event is put at the end of `record`; a run that differs from `expect` fails where it does.
   std::vector<uint64_t>* record = nullptr;
   const std::vector<uint64_t>* expect = nullptr;
 
-  bool HasCommits() const { return transactions || unique || names; }
+  bool HasOwnClients() const { return unique || names || moments; }
+  // Whether messages carry hybrid times, as the real ones do. Transactions must not count on that, so their seeds go without.
+  bool CarriesTimes() const { return unique || moments; }
+  bool HasCommits() const { return transactions || HasOwnClients(); }
 };
 
 // Named rare paths and how often they were met. A run that never met one has not tested it.
@@ -44,6 +48,8 @@ class Probes {
   static const std::vector<std::string>& NamesOfUnique();
   // The same for SystemOptions::names.
   static const std::vector<std::string>& NamesOfRenames();
+  // The same for SystemOptions::moments.
+  static const std::vector<std::string>& NamesOfMoments();
   void Hit(const char* name, uint64_t times = 1) { hits_[name] += times; }
   uint64_t Count(const std::string& name) const;
   void Add(const Probes& other);

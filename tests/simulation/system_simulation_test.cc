@@ -139,13 +139,30 @@ TEST(SystemSimulationTest, RenamesAloneCauseNoErrors) {
   EXPECT_GT(RunRenames({.moves = false, .names = true, .faults = false}, kSeedsEach / 10).Count("rename done"), 0u);
 }
 
+TEST(SystemSimulationTest, EachBatchShowsOneMoment) {
+  ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
+  constexpr uint64_t kSeeds = kSeedsEach / 2;
+  SystemOptions options{.moments = true};
+  Probes probes;
+  for (options.seed = 1; options.seed <= kSeeds; ++options.seed) {
+    const SystemResult result = RunSystemSimulation(options);
+    ASSERT_EQ(result.failure, "") << "replay: " << ReplayCommand(options);
+    probes.Add(result.probes);
+  }
+  EXPECT_EQ(probes.Count("moments checked at the end"), kSeeds);
+  if (kSeedsEach < 100) return;
+  EXPECT_GT(probes.Count("batch shows one moment"), 20 * kSeeds);
+  EXPECT_EQ(probes.NeverHit(options), std::vector<std::string>());
+}
+
 TEST(SystemSimulationTest, EqualSeedsGiveEqualRuns) {
   ASSERT_TRUE(StartLogging(LogLevel::kOff, "").ok());
-  for (uint64_t seed : {3u, 77u, 1234u, 2000u, 2100u}) {
+  for (uint64_t seed : {3u, 77u, 1234u, 2000u, 2100u, 2200u}) {
     SystemOptions options;
     options.seed = seed;
     options.unique = seed == 2000;
     options.names = seed == 2100;
+    options.moments = seed == 2200;
     const SystemResult one = RunSystemSimulation(options);
     const SystemResult other = RunSystemSimulation(options);
     EXPECT_EQ(one.trace_hash, other.trace_hash);

@@ -43,7 +43,7 @@ uint32_t NamesWorkload::CreateCollection(const std::string& name, bool is_sharde
   }
   const v1::Collection record = Command(command).collection();
   ledger_.Named(record.id(), name);
-  CreateChunks(Read(record));
+  CreateChunks(AwaitEntry(record));
   return record.id();
 }
 
@@ -79,7 +79,7 @@ void NamesWorkload::TellShards(const v1::Collection& record) {
   std::set<uint32_t> told;
   for (bool has_told_all = false; !has_told_all && Rest(5ms);) {
     has_told_all = true;
-    const metadata::State::CollectionEntry entry = Read(record);
+    const metadata::State::CollectionEntry entry = AwaitEntry(record);
     for (const auto& [min, chunk] : entry.chunks) {
       if (told.contains(chunk.copy_id())) continue;
       if (SendStep(chunk.shard(), metadata::IndexesStep(entry.record, chunk.copy_id())).ok()) {
@@ -89,15 +89,6 @@ void NamesWorkload::TellShards(const v1::Collection& record) {
       }
     }
   }
-}
-
-metadata::State::CollectionEntry NamesWorkload::Read(const v1::Collection& record) {
-  do {
-    const MetaNode* const leader = system_.MetaLeader();
-    const auto* const entry = leader != nullptr ? leader->state().FindCollection(CollectionId(record.id())) : nullptr;
-    if (entry != nullptr && entry->record.schema_revision() >= record.schema_revision()) return *entry;
-  } while (Rest(20ms));
-  return {};
 }
 
 }  // namespace terrane::simulation

@@ -26,8 +26,6 @@ class NamesWorkload final : public OperatorTask {
   void CutOffProxy();
   // Until all copies have the record, or a later one.
   void TellShards(const v1::Collection& record);
-  // As the leader has it, when it has this record or a later one.
-  metadata::State::CollectionEntry Read(const v1::Collection& record);
 
   NamesLedger ledger_;
   NamesClients clients_;

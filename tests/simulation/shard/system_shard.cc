@@ -1,5 +1,6 @@
 #include "simulation/shard/system_shard.h"
 
+#include <algorithm>
 #include <limits>
 
 #include "migration/ownership/convert.h"
@@ -57,6 +58,9 @@ Position ShardReplica::OpenMachine() {
   host_ = *std::move(host);
   host_->mutable_core()->ask_metadata = [this] { PokeOutcomeWatch(); };
   host_->UseLog(this);
+  const auto& groups = system_.shard_groups;
+  const auto lane = std::ranges::find(groups, &group(), &std::unique_ptr<RaftGroup>::get) - groups.begin();
+  host_->proposer().SetLane({static_cast<uint32_t>(lane), TimeLane::StepFor(groups.size())});
   methods_ = {};
   shard::AddDocumentMethods(&host_->core(), &host_->reads(), &host_->writes(), &methods_);
   std::vector<std::string> endpoints;

@@ -84,6 +84,7 @@ class ShardReplica final : public RaftReplica {
   absl::Status Install(const std::shared_ptr<const void>& checkpoint) override;
   void FirstApplied(const raft::Entry& entry, const replication::ApplyResult& result) override;
   bool FetchForApply(const raft::Entry& entry, const absl::Status& status, std::function<void()> again) override;
+  HybridClock* clock_of_entries() override { return hybrid_.get(); }
   void Upkeep() override;
   Time SlowProposal() override;
 

@@ -121,6 +121,7 @@ StepAnswer ShardReplica::Fill(const EntryResult& result) {
   response.set_position(result.position.value());
   *response.mutable_digest() = storage::ToProto(result.digest);
   response.set_applied(store_.AppliedPosition().value());
+  response.set_time(host_->proposer().NextTime());
   return response;
 }
 
@@ -162,7 +163,7 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
                  });
           },
           [&](const v1::FenceStep& step) {
-            system_.transactions.Glance(step.entry().range());
+            system_.BeforeSuccession(group(), shard::FromProto(step.entry().range()));
             *entry.mutable_fence() = step.entry();
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },
@@ -222,6 +223,11 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
             import.ok() ? reply((*import)->Verify(step.restart())) : reply(import.status());
           },
           [&](const v1::CompleteStep& step) {
+            if (step.after_time() != 0) {
+              return host_->core().transactions->PromiseTime(step.after_time(), [reply](const absl::Status& status) {
+                status.ok() ? reply(StepAnswer(v1::StepResponse())) : reply(status);
+              });
+            }
             const MoveRef move = shard::FromProto(step.move());
             const CopyId copy(step.copy_id());
             auto chunk = RecordOfImport(move, copy);

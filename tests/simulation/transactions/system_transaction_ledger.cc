@@ -4,6 +4,7 @@
 #include <set>
 #include <utility>
 
+#include "shard/state/entry_times.h"
 #include "simulation/system_documents.h"
 
 namespace terrane::simulation {
@@ -76,11 +77,12 @@ void TransactionLedger::Applied(const std::string& shard, const v1::ShardEntry& 
   Commit commit{.moment = {entry.hybrid_time(), 0}};
   v1::RetryRecord outcome;
   const auto collect = [&](const v1::WriteEntry& write) {
-    uint64_t own_time = entry.hybrid_time();
+    const auto times = shard::EntryTimes::Of(entry.hybrid_time(), entry);
+    size_t number = 0;
     for (const v1::Change& change : write.changes()) {
       if (write.later_times() != 0) {
         if (!commit.changes.empty()) Committed(outcome.id(), std::move(commit));
-        commit = {.moment = {own_time++, 0}};
+        commit = {.moment = {times.OfChange(number++, change), 0}};
       }
       const std::string name = NameOf(change.shard_key());
       if (!IsOfTransactions(name)) continue;

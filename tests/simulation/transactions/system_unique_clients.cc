@@ -96,7 +96,7 @@ class UniqueClients::Run : public std::enable_shared_from_this<Run> {
     if (!answer.ok()) {
       Refused(first(), sent, answer.status());
     } else if (const auto& response = static_cast<const v1::FindOneResponse&>(**answer); !response.found()) {
-      ledger_.FoundNothing(first());
+      ledger_.ReadNothing(first(), sent);
     } else if (NumberIn(response.document(), "v") != plan_.intents[0].sought) {
       world_.Fail(StrCat("request ", first(), " finds a document with another value"));
     }

@@ -84,6 +84,9 @@ void UniqueLedger::Commit(const std::vector<v1::WriteEntry>& parts) {
       }
     }
   }
+  for (auto& [number, value] : values_) {
+    if (value.owners.empty() && value.freed == world_.now()) value.vacant = world_.now();
+  }
   CheckValues();
 }
 
@@ -200,6 +203,13 @@ void UniqueLedger::FoundNothing(int64_t number) {
       world_.Fail(
           StrCat("request ", number, " misses ", TextOfPlace(owner), ", which has value ", request.intent.sought));
   }
+}
+
+void UniqueLedger::ReadNothing(int64_t number, Time sent) {
+  FoundNothing(number);
+  const Request& request = requests_[number];
+  if (request.known_taker != 0 && values_[request.intent.sought].vacant < request.began && world_.now() - sent < 950ms)
+    world_.Fail(StrCat("request ", number, " misses value ", request.intent.sought, ", which has only changed hands"));
 }
 
 void UniqueLedger::CheckAtEnd(const std::vector<std::string>& scanned) {

@@ -5,6 +5,7 @@
 //   effects   A write changes one document once, however often it is sent. With `multi`, it changes each one once.
 //   answers   What is acknowledged has happened, and a repeated write reports what has happened before. A value is refused
 //             only if a document has had it meanwhile. A search by a value finds a document that has had it all the time.
+//             A short read also finds a value that passes from one document to another in a commit.
 //   upserts   Equal upserts insert one document.
 //
 // A document is {_id, k: shard key, v: unique value, w: number of its last write, n: count of updates, g: filter of upserts}.
@@ -51,6 +52,8 @@ class UniqueLedger {
   void Refused(int64_t number, Time sent);
   void RefusedAsDuplicate(int64_t number, Time sent);
   void FoundNothing(int64_t number);
+  // The same for a read, which shows one moment.
+  void ReadNothing(int64_t number, Time sent);
   // After a sweep and a scan, during which no document has changed.
   void CheckAtEnd(const std::vector<std::string>& scanned);
 
@@ -80,6 +83,7 @@ class UniqueLedger {
     std::string name;                 // of its entry
     std::map<Place, int64_t> owners;  // with the write that has made them so
     Time freed{};
+    Time vacant{};  // when a commit has last left it without a document
     Effect release;
   };
 
