@@ -152,7 +152,7 @@ class Builds:
 
 def examine_builds(directory: Path, options: argparse.Namespace) -> Run:
     with Cluster(options.terrane, directory / "live", options.replicas, [], small=True) as cluster:
-        cluster.restart_shards_with(SHARD_FLAGS)
+        cluster.restart_with(SHARD_FLAGS, "shard")
         cluster.ask("settings", "set", "balancer.enabled", "off")
         run = Run(cluster, options)
         builds = Builds(run)

@@ -49,7 +49,7 @@ class Cluster:
                 self.equip_replicas()
             if self.proxies > 1:
                 self.form_replica_set()
-                self.restart_shards_with([f"--test-clock-jump={CLOCK_FILE}"])
+                self.restart_with([f"--test-clock-jump={CLOCK_FILE}"], "shard", "proxy")
             for process in self.processes():
                 if process["role"] == "proxy":
                     (self.members if process["name"] in MEMBERS else self.routers).append(self.mongo_address(process))
@@ -100,9 +100,9 @@ class Cluster:
             raise RuntimeError(f"terrane {words}: {done.stderr} {done.stdout}")
         return json.loads(done.stdout.splitlines()[-1])
 
-    def restart_shards_with(self, flags: list[str]) -> None:
+    def restart_with(self, flags: list[str], *roles: str) -> None:
         with (self.directory / "cluster").open("a") as file:
-            file.writelines(f"flag role=shard {flag}\n" for flag in flags)
+            file.writelines(f"flag role={role} {flag}\n" for flag in flags for role in roles)
         self.ask("cluster", "restart")
 
     def processes(self) -> list[Doc]:

@@ -9,9 +9,6 @@ from pymongo.errors import BulkWriteError, ConnectionFailure, PyMongoError
 NETWORK = "network"  # stands for the code, if the connection has failed
 HOST_UNREACHABLE, CURSOR_NOT_FOUND, WRITE_CONFLICT, SNAPSHOT_TOO_OLD = 6, 43, 112, 239
 ONLY_REPLICA = "loss of the only replica"
-# After these faults, a replica has lost its old versions. It keeps new ones after this time.
-RESTARTS = ["kill", "wipe", "power", "damaged-data", "damaged-log", ONLY_REPLICA]
-SECONDS_TO_KEEP_VERSIONS = 40
 SNAPSHOTS = ("snapshot", "audit owners")
 # These send commands by name, which no driver repeats.
 BY_NAME = (*SNAPSHOTS, "watch pre-images")
@@ -36,10 +33,8 @@ EXCUSES = [
     # A proxy without the metadata service knows no new names, and cannot follow changes (limits.md).
     Excuse("no-metadata", HOST_UNREACHABLE, NEED_METADATA),
     Excuse(ONLY_REPLICA, HOST_UNREACHABLE),
-    # Old versions do not outlast their process, a resharding, or a shard that leaves the cluster (transactions.md).
-    *(Excuse(fault, SNAPSHOT_TOO_OLD, SNAPSHOTS, lingers=SECONDS_TO_KEEP_VERSIONS) for fault in RESTARTS),
+    # As on MongoDB, a snapshot ends with a resharding (transactions.md).
     Excuse("resharding", SNAPSHOT_TOO_OLD, SNAPSHOTS),
-    Excuse("drain", SNAPSHOT_TOO_OLD, SNAPSHOTS),
     # The next resharding or a drain removes the documents in their old order (resharding.md).
     Excuse("second resharding", WRITE_CONFLICT, ("cursor",), "old order is no longer kept"),
     Excuse("drain", WRITE_CONFLICT, ("cursor",), "old order is no longer kept"),

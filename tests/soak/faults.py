@@ -25,7 +25,7 @@ from machine_faults import (FOREVER_MS, HOUR, SAYS, STATUS_SECONDS, complaints, 
 
 PROXIES, REPLICAS, SHARDS = ("proxy",), ("shard", "metadata"), ("shard",)
 # Each fault, and the roles of its victims.
-ROLES = {"kill": REPLICAS, "partition": REPLICAS, "wipe": REPLICAS, "clock": SHARDS, "power": REPLICAS, "slow-disk": REPLICAS,
+ROLES = {"kill": REPLICAS, "partition": REPLICAS, "wipe": REPLICAS, "clock": SHARDS + PROXIES, "power": REPLICAS, "slow-disk": REPLICAS,
          "hanging-sync": REPLICAS, "hanging-read": SHARDS, "damaged-data": SHARDS, "damaged-log": REPLICAS, "frozen": REPLICAS,
          "wrong-clock": REPLICAS, "one-way": REPLICAS, "kill-proxy": PROXIES, "step-down": PROXIES, "no-metadata": PROXIES}
 FAULTS = list(ROLES)
@@ -67,7 +67,7 @@ class Faults:
     def set_clocks_apart(self, random: Random) -> None:
         for process in self.cluster.processes():
             if process["role"] in ROLES["clock"]:
-                self.jump(process["name"], random.randint(-100, 100))
+                self.jump(process["name"], random.choice([-100, 100, random.randint(-100, 100)]))
 
     def jump(self, name: str, milliseconds: int) -> None:
         self.run.note(f"the clock of {name} jumps to {milliseconds} ms")

@@ -8,6 +8,7 @@ from random import Random
 
 from cluster import findings_in
 from dataset import Doc, GROUP, GROUPS, INDEXES, KEYS, RACED, SHARDED, SHARDS, STILL, STUCK_SECONDS, UNSHARDED, key_of
+from moments import DATABASE as MOMENTS, new_id
 from owners import any_id
 from run import Run
 
@@ -40,7 +41,7 @@ class Operator:
 
     def step(self, random: Random) -> None:
         weights = {"move": 3, "reversible": 4, "rollback": 4, "split": 3, "merge": 3, "index": 3, "reshard": 2, "compact": 1,
-                   "pause": 2, "verify": 2, "entries": 2}
+                   "pause": 2, "verify": 2, "entries": 2, "moments": 3}
         kind = random.choices(list(weights), list(weights.values()))[0]
         if random.random() < 0.4:  # otherwise the next step meets the last one
             self.name = random.choice(SHARDED + UNSHARDED + FAVORITES)
@@ -69,6 +70,9 @@ class Operator:
             self.verify(full)
         elif kind == "entries":
             self.move_entries(random)
+        elif kind == "moments":
+            self.do("move under moments", "chunk", "move", f"{MOMENTS}.{random.choice(['sharded', 'spread', 'spread', 'large'])}",
+                    "--key", {"_id": new_id(random)}, "--to", random.choice(SHARDS))
         elif kind == "compact":
             self.do(kind, "collection", "compact", full)
         elif kind == "split":

@@ -8,7 +8,6 @@ from random import Random
 from typing import Any
 
 from dataset import ACCOUNTS, BALANCE, Doc, Step, key_of
-from excuses import RESTARTS, SECONDS_TO_KEEP_VERSIONS
 from run import Run
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
@@ -92,7 +91,7 @@ def report(run: Run, random: Random) -> None:
     def has_met(fault: str) -> bool:
         if fault == "resharding":
             return run.may_be_resharded("accounts", began)
-        return run.has_lasted(fault, began - SECONDS_TO_KEEP_VERSIONS * (fault in RESTARTS))
+        return run.has_lasted(fault, began)
 
     with run.request("snapshot", has_met) as outcome:
         first = snapshot.find()

@@ -28,6 +28,7 @@ from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS,
 from faults import FAULTS, NEED_PEERS, Faults
 from lists import Lists, Rows
 from members import Members, PreImages
+from moments import Idioms, LargeCommits
 from names import Names
 from operations import Operator
 from owners import Owners
@@ -111,6 +112,10 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         raced = [Owners(run, name, spread=name in UNSHARDED) for name in RACED]
         for owners in raced:
             owners.fill()
+        moments, large = [Idioms(run, spread) for spread in (False, True)], LargeCommits(run)
+        for idioms in moments:
+            idioms.fill(Random(options.seed))
+        large.fill()
         pre_images = PreImages(run, members)
         members.fill(Random(options.seed))
         declared = options_of(run.db)
@@ -126,7 +131,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (partial(write_output, run), 15), (partial(write_expiring, run, renewed), 1),
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (faults.step, 1),
             (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1), (rows.insert, 4), (rows.upsert, 1), (rows.upsert, 1),
-            (outbox.step, 2), (partial(report, run), 1), *((owners.audit, 2) for owners in raced)]
+            (outbox.step, 2), (partial(report, run), 1), *((owners.audit, 2) for owners in raced),
+            *((idioms.step, 3) for idioms in moments), (large.step, 1)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
