@@ -13,7 +13,7 @@ from site_of_test import PASSWORD, SOURCE, Site
 
 
 class GrpcClient:
-    def __init__(self, site: Site, address: str, holder: str = "") -> None:
+    def __init__(self, site: Site, address: str, holder: str = "", secured: bool = True) -> None:
         """`holder` names the client's certificate, if it has one."""
         described = site.work / "protos.pb"
         if not described.exists():
@@ -28,9 +28,11 @@ class GrpcClient:
         self._type = lambda name: factory.GetPrototype(pool.FindMessageTypeByName(name[1:]))
         names = ["ca.pem", f"{holder}.key", f"{holder}.pem"] if holder else ["ca.pem"]
         credentials = grpc.ssl_channel_credentials(*((site.work / "certs" / name).read_bytes() for name in names))
-        self._channel = grpc.secure_channel(address, credentials, [("grpc.enable_http_proxy", 0)])
+        options = [("grpc.enable_http_proxy", 0)]
+        self._channel = grpc.secure_channel(address, credentials, options) if secured else grpc.insecure_channel(address, options)
         site.ends.callback(self._channel.close)
         self.metadata: list[tuple[str, str]] = []
+        self.trailers: dict[str, str] = {}  # of the last call
 
     def call(self, name: str, request: dict[str, Any]) -> list[Any]:
         """Returns all answers. The request is in the JSON form of protobuf."""
@@ -39,7 +41,10 @@ class GrpcClient:
         # Every kind of call looks like a stream of requests and answers on the wire.
         stream = self._channel.stream_stream(f"/terrane.v1.{name}", lambda one: one.SerializeToString(),
                                              self._type(method.output_type).FromString)  # type: ignore[no-untyped-call]
-        return list(stream(iter([message]), timeout=60, metadata=self.metadata))
+        running = stream(iter([message]), timeout=60, metadata=self.metadata)
+        answers = list(running)
+        self.trailers = dict(running.trailing_metadata())
+        return answers
 
     def code(self, name: str, request: dict[str, Any]) -> str:
         try:
