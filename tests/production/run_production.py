@@ -23,6 +23,7 @@ import blocked_queries
 import bulk_writes
 import causal_order
 import certificates
+import client_times
 import clocks
 import closed_database
 import collated_restores
@@ -65,6 +66,7 @@ import node_changes
 import node_fixture
 import odd_documents
 import old_clients
+import open_commits
 import ordered_changes
 import ordered_inserts
 import outages
@@ -105,6 +107,7 @@ import text_and_geo
 import time_series
 import tls_switch
 import transaction_locks
+import transaction_views
 import unequal_replicas
 import unique_conversion
 import unique_races
@@ -170,11 +173,18 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LocksEndWithTheirProxyOrSession": transaction_locks.end_with_their_proxy_or_session,
     "LocksStopNoPlainWriteInAnUpgradedCluster": transaction_locks.stop_no_plain_write_in_an_upgraded_cluster,
     "LocksMakeANewValidatorWait": transaction_locks.make_a_new_validator_wait,
+    "WritesWithoutEffectLockNothing": transaction_views.writes_without_effect_lock_nothing,
+    "SnapshotsHaveOneHolderOfAValue": transaction_views.snapshots_have_one_holder_of_a_value,
+    "OldDuplicatesKeepNewOnesOut": transaction_views.old_duplicates_keep_new_ones_out,
+    "LaterBatchesShowOwnWrites": transaction_views.later_batches_show_own_writes,
     "LargeTransactionsCommitInPieces": large_transactions.commit_in_pieces,
     "LargeTransactionsSeeTheirChangesThroughMoves": large_transactions.see_their_changes_through_moves_and_failovers,
     "LargeTransactionsEndWholeWhenTheirProxyDies": large_transactions.end_whole_when_their_proxy_dies,
     "SnapshotsOutlastWritesMovesAndFailovers": long_snapshots.outlast_writes_moves_and_failovers,
     "SnapshotsOutlastMovesThereAndBack": long_snapshots.outlast_moves_there_and_back,
+    "SnapshotsOutlastRestarts": long_snapshots.outlast_restarts,
+    "SnapshotsOutlastAFormerOwner": long_snapshots.outlast_a_former_owner,
+    "SnapshotsOutlastTheLossOfAllTables": long_snapshots.outlast_the_loss_of_all_tables,
     "SnapshotsBeginOnAllShardsAtOnce": long_snapshots.begin_on_all_shards_at_once,
     "EventsTellEachWriteOfATransaction": write_events.tell_each_write_of_a_transaction,
     "EventsGiveEachPlainWriteItsOwnTime": write_events.give_each_plain_write_its_own_time,
@@ -324,6 +334,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TimestampsAscendAcrossLeadersAndOwners": server_timestamps.timestamps_ascend_across_leaders_and_owners,
     "WrongClocksAreOutvoted": clocks.wrong_clocks_are_outvoted,
     "WorksWhileHybridTimeIsAhead": clocks.works_while_hybrid_time_is_ahead,
+    "ADriverKeepsItsOrderThroughTwoProxies": client_times.a_driver_keeps_its_order,
+    "ADriverKeepsItsOrderThroughTwoNodes": client_times.a_driver_keeps_its_order_through_nodes,
+    "AGrpcProgramKeepsItsOrderThroughTwoProxies": client_times.a_grpc_program_keeps_its_order,
+    "AClientCannotPushTheTime": client_times.a_client_cannot_push_the_time,
+    "WritesOnSeveralShardsHaveDifferentTimes": client_times.writes_on_several_shards_have_different_times,
     "CopiesKeepEmptyTimestamps": server_timestamps.copies_keep_empty_timestamps,
     "CommitsObeyANewSchema": schema_races.commits_obey_a_new_schema,
     "WritesUnderWayObeyANewValidator": schema_races.writes_under_way_obey_a_new_validator,
@@ -336,6 +351,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "MongodLockedSecondaryHoldsNoWrite": fsync_locks.locked_secondary_holds_no_write,
     "MongodLockedPrimaryHoldsWritesUntilItsRestart": fsync_locks.locked_primary_holds_writes_until_its_restart,
     "FsyncLockHoldsAProxyThatIsCutOff": fsync_locks.shards_hold_the_writes_of_a_proxy_that_is_cut_off,
+    "FsyncLockEndsIfItsProxyDiesBeforeTheAnswer": fsync_locks.lock_ends_if_its_proxy_dies_before_the_answer,
     "SingleNodeCanBeCopiedUnderFsyncLock": fsync_locks.single_node_can_be_copied,
     "SurvivorOfKillsServesReads": lambda site: outages.survivor_serves_reads(site, freezes=False),
     "SurvivorOfFreezesServesReads": lambda site: outages.survivor_serves_reads(site, freezes=True),
@@ -419,6 +435,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ReplicasRecoverWhenDamageOnAllIsGone": lambda site: faults_table.check_row(site, "data-bit", "all"),
     "OldReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.LAST_OF_01),
     "NewestReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.NEWEST),
+    "ReadsPassTheOpenCommitOfADeadShard": open_commits.reads_of_other_documents_do_not_wait,
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,
     "TakesTheCredentialsOfMongodb": closed_database.takes_credentials,

@@ -96,7 +96,7 @@ def outlast_a_rolling_upgrade(site: Site, release: str) -> None:
                 node.process.wait()
                 node.start().await_voters(3)
             await_rounds()
-            nodes[0].run("upgrade", "finish")
+            wait_until(lambda: not site.attempt("upgrade", "finish", "--proxy", nodes[0].address).returncode, "all have told their level")
             await_rounds()
         finally:
             stop.set()
