@@ -142,7 +142,8 @@ void StepKeeper::Round(std::chrono::nanoseconds passed) {
     }
   });
   // Those of transactions may have to wait for a silent shard.
-  std::ranges::stable_partition(due, [](const CatalogStep& step) { return step.kind() != CatalogStep::TRANSACTION; });
+  std::stable_partition(due.begin(), due.end(),
+                        [](const CatalogStep& step) { return step.kind() != CatalogStep::TRANSACTION; });
   for (const CatalogStep& step : due) {
     if (loop_.stopping()) return;
     const MonotonicTime deadline = node_.clock()->Now() + kPatienceOfSteps;

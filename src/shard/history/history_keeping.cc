@@ -38,8 +38,9 @@ void History::Begin(Position applied, uint64_t time) {
 Position History::Resume() {
   absl::StatusOr<std::unique_ptr<storage::Scratch>> scratch = store_.OpenKeptScratch();
   if (scratch.ok() && *scratch == nullptr) return Position(0);
-  const auto disk = scratch.ok() ? std::make_shared<DiskHistory>(*std::move(scratch)) : nullptr;
-  const absl::StatusOr<v1::SavedHistory> saved = disk != nullptr ? disk->Resume() : scratch.status();
+  const absl::Status opened = scratch.status();
+  const auto disk = opened.ok() ? std::make_shared<DiskHistory>(*std::move(scratch)) : nullptr;
+  const absl::StatusOr<v1::SavedHistory> saved = disk != nullptr ? disk->Resume() : opened;
   if (!saved.ok()) {
     LogWarn("shard", "cannot read the old versions on disk, and removes them", {{"status", saved.status()}});
     if (disk != nullptr) disk->Release();
