@@ -318,6 +318,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "WritesFindADuplicateBetweenRangesInATransaction": bulk_writes.find_a_duplicate_between_ranges_in_a_transaction,
     "WritesFollowHints": searching_writes.writes_follow_hints,
     "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,
+    "CursorsFollowKeysThroughRestartsAndMoves": searching_writes.cursors_follow_keys_through_restarts_and_moves,
     "UpdatesADocumentWhoseKeyChanges": searching_writes.updates_a_document_whose_key_changes,
     "LongSearchesEndOnlyWhenTold": searching_writes.long_searches_end_only_when_told,
     "ShardedCollectionsGetAnIndexOnId": searching_writes.sharded_collections_get_an_index_on_id,

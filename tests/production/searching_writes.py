@@ -83,6 +83,23 @@ def updates_a_document_whose_key_changes(site: Site) -> None:
     assert orders.find_one()["n"] == updates > 0
 
 
+def cursors_follow_keys_through_restarts_and_moves(site: Site) -> None:
+    cluster, orders = interleaved(site, "tenant", range(0))
+    for events in (["s1-a"], ["move"], ["move", "s1-a"]):
+        orders.delete_many({})
+        orders.insert_many({"_id": number, "tenant": number} for number in range(100))
+        cursor = orders.find(batch_size=10)
+        found = [next(cursor)]
+        for number, tenant in ((1, 500), (99, -5), (98, -6), (98, 70)):
+            orders.update_one({"_id": number}, {"$set": {"tenant": tenant}})
+        for event in events:
+            if event == "move":
+                cluster.move("shop.orders")
+            else:
+                cluster.run("cluster", "restart", event)
+        assert sorted(ids([*found, *cursor])) == list(range(100)), events
+
+
 def long_searches_end_only_when_told(site: Site) -> None:
     cluster = Cluster(site, "--shards", "1", "--replicas", "3", secured=False)
     cluster.restart_with("proxy", "--default-deadline=2s")

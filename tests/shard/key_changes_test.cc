@@ -3,6 +3,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "support/memory_store.h"
+
 namespace terrane::shard {
 namespace {
 
@@ -11,8 +13,17 @@ using ::testing::IsEmpty;
 
 class KeyChangesTest : public ::testing::Test {
  protected:
-  void Add(const std::string& id, const std::string& from, const std::string& to, uint64_t time) {
-    changes_.Add({collection_, from, to, id, time, time});
+  void Add(const std::string& id, const std::string& from, const std::string& to, uint64_t time,
+           uint32_t collection = 7) {
+    v1::KeyChangeRecord record;
+    record.set_collection_id(collection);
+    record.set_from_key(from);
+    record.set_to_key(to);
+    record.set_id(id);
+    record.set_time(time);
+    const auto batch = store_.NewBatch();
+    changes_.Add(record, time, batch.get());
+    EXPECT_EQ(batch->Commit(Position(++position_)), absl::OkStatus());
   }
   std::vector<std::string> Departed(uint64_t time, DocumentPlace after, std::optional<DocumentPlace> until) const {
     std::vector<std::string> places;
@@ -22,7 +33,9 @@ class KeyChangesTest : public ::testing::Test {
   }
 
   const CollectionId collection_{7};
-  KeyChanges changes_{10'000};
+  KeyChanges changes_{10'000, /*slots=*/3};
+  storage::MemoryStore store_{{}};
+  uint64_t position_ = 0;
 };
 
 TEST_F(KeyChangesTest, KnowsTheKeysOfADocumentThatHasReturnedToOne) {
@@ -45,12 +58,35 @@ TEST_F(KeyChangesTest, ListsTheDeparturesOfAPage) {
   Add("1", "c", "z", 10);
   Add("2", "b", "z", 20);
   Add("1", "b", "y", 30);
-  changes_.Add({CollectionId(8), "b", "z", "3", 40, 40});
+  Add("3", "b", "z", 40, /*collection=*/8);
   EXPECT_THAT(Departed(0, {}, std::nullopt), ElementsAre("b1", "b2", "c1"));
   EXPECT_THAT(Departed(10, {}, std::nullopt), ElementsAre("b1", "b2"));
   EXPECT_THAT(Departed(0, {"b", "1"}, DocumentPlace("b", "2")), ElementsAre("b2"));
   EXPECT_FALSE(changes_.HasAny(CollectionId(6)));
   EXPECT_FALSE(changes_.MayHaveAfter(40));
+}
+
+TEST_F(KeyChangesTest, LoadsTheLastChangesAfterARestart) {
+  for (uint64_t time = 1; time <= 5; ++time) Add(std::to_string(time), "a", "b", time);
+  KeyChanges loaded(10'000, /*slots=*/3);
+  ASSERT_EQ(loaded.Load(*static_cast<storage::Store&>(store_).View(), 100), absl::OkStatus());
+  EXPECT_EQ(loaded.KeyAt(collection_, {"b", "2"}, 0), "b");
+  for (const char* id : {"3", "4", "5"}) EXPECT_EQ(loaded.KeyAt(collection_, {"b", id}, 2), "a");
+  EXPECT_EQ(loaded.KeyAt(collection_, {"b", "3"}, 3), "b");
+}
+
+TEST_F(KeyChangesTest, GivesAMoveTheLatestChangesOfItsRange) {
+  Add("1", "b", "z", 10);
+  Add("2", "b", "z", 20);
+  Add("3", "c", "b", 30);
+  Add("4", "b", "z", 40, /*collection=*/8);
+  const auto ids = [this](size_t most_bytes) {
+    std::string all;
+    for (const v1::KeyChangeRecord& record : changes_.Latest(collection_, {"a", "c"}, most_bytes)) all += record.id();
+    return all;
+  };
+  EXPECT_EQ(ids(1000), "12");
+  EXPECT_EQ(ids(1), "2");
 }
 
 TEST_F(KeyChangesTest, ForgetsTheOldestWhenItIsFull) {

@@ -31,6 +31,7 @@ absl::Status TakeNeededChanges(const Import& import, v1::OplogBatch* from, v1::I
     }
     out->set_hybrid_time(std::max(out->hybrid_time(), entry->hybrid_time()));
   }
+  out->mutable_key_changes()->MergeFrom(from->key_changes());
   return absl::OkStatus();
 }
 

@@ -78,7 +78,7 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
                               TERRANE_RETURN_IF_ERROR(MayServe(follower));
                               TERRANE_RETURN_IF_ERROR(Oplog(*request, response, follower, call));
                               Count(*request, *response);
-                              if (options_.add_locks) options_.add_locks(*request, response);
+                              if (options_.hand_over) options_.hand_over(*request, response);
                               if (options_.committed) {
                                 response->set_applied(std::max(response->applied(), options_.committed().value()));
                               }

@@ -31,8 +31,8 @@ struct ExportOptions {
   // Greatest position known to be committed. A target that reads from a lagging replica needs it to know the true lag.
   // Null: use the applied position.
   std::function<Position()> committed;
-  // Sets OplogBatch.locks. Null: the shard has no transactions.
-  std::function<void(const terrane::v1::ReadOplogRequest&, terrane::v1::OplogBatch*)> add_locks;
+  // Sets what goes with a write fence: OplogBatch.locks and key_changes. Null: the shard has neither.
+  std::function<void(const terrane::v1::ReadOplogRequest&, terrane::v1::OplogBatch*)> hand_over;
   Pacer* pacer = nullptr;          // null: nothing slows exports down
   ReadSamples* samples = nullptr;  // null: no reads are mirrored
   ReplayRead replay;

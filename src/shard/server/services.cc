@@ -14,12 +14,24 @@
 #include "shard/server/document_service.h"
 #include "shard/server/move_service.h"
 #include "shard/server/transaction_service.h"
+#include "shard/state/applier.h"
 #include "shard/transaction/transaction_path.h"
 
 namespace terrane::shard {
 namespace {
 
 constexpr std::chrono::seconds kGrace{1};
+
+void HandOverAtFence(const Core* core, const v1::ReadOplogRequest& request, v1::OplogBatch* batch) {
+  // Writes wait until the target has logged them.
+  constexpr size_t kMostBytesOfKeyChanges = size_t{256} << 10;
+  if (batch->entries().empty() || !batch->entries().rbegin()->entry().has_fence()) return;
+  core->transactions->HandOverLocks(request, batch);
+  const CollectionId collection(batch->entries().rbegin()->entry().collection_id());
+  for (v1::KeyChangeRecord& change :
+       core->applier->key_changes().Latest(collection, FromProto(request.range()), kMostBytesOfKeyChanges))
+    *batch->add_key_changes() = std::move(change);
+}
 
 }  // namespace
 
@@ -49,7 +61,7 @@ void Services::MakeServices(std::function<std::string()> waiting) {
                                   .ownership = [host] { return host->applier().View(); },
                                   .follows = [replica] { return replica->Follows(); },
                                   .committed = [replica] { return replica->Committed(); },
-                                  .add_locks = std::bind_front(&TransactionPath::HandOverLocks, core->transactions),
+                                  .hand_over = std::bind_front(&HandOverAtFence, core),
                                   .pacer = uses_.transfers->pacer(),
                                   .samples = &core->counts->samples,
                                   .replay = std::bind_front(&ReadPath::Replay, &host->reads())});

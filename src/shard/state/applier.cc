@@ -51,6 +51,7 @@ absl::Status Applier::Load() {
   TERRANE_RETURN_IF_ERROR(dropped_records_.Load(*view));
   locks_.Publish(prepared_.list());
   TERRANE_RETURN_IF_ERROR(refused_commits_.Load(*view));
+  TERRANE_RETURN_IF_ERROR(key_changes_.Load(*view, std::max(hybrid_time_, HybridSpan(hybrid_->Present()))));
   last_departure_ = view->AppliedPosition().value();
   scheduled_drops_.clear();
   {

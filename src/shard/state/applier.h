@@ -223,6 +223,7 @@ class Applier : public replication::StateMachine {
   absl::Status ErrorOfEffects(Position position, const absl::Status& problem) const;
   // Keeps the documents that the changes of clients replace. Call it before WriteChanges.
   absl::Status RecordHistory(std::span<ChangeEffect> changes, EntryTimes times);
+  void NoteKeyChange(const terrane::v1::KeyChangeRecord& record);
   void WriteChanges(std::span<const ChangeEffect> changes);
   void WriteOplog(Position position, const terrane::v1::OplogEntry& entry);
   void WriteOplog(Position position, uint64_t hybrid_time, std::string* entry, uint64_t subject);

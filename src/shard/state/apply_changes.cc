@@ -131,6 +131,7 @@ absl::Status Applier::ApplyImportBatch(Position position, v1::ShardEntry* entry,
     }
     ownership_.FinishImportBatch(*import);
     hybrid_->ObserveForeign(import->hybrid_time());
+    for (const v1::KeyChangeRecord& record : import->key_changes()) NoteKeyChange(record);
   }
   result->status = ToStatus(outcome, FromProto(import->move()));
   result->value = std::move(outcome);
@@ -169,13 +170,22 @@ absl::Status Applier::RecordHistory(std::span<ChangeEffect> changes, EntryTimes 
     }
     if (chunk == nullptr || chunk->copy != effect.copy) chunk = std::as_const(ownership_).At(effect.copy, place.first);
     if (!change.moved_to().empty() && effect.had_document) {
-      const uint64_t now = std::max(entry_time_, HybridSpan(hybrid_->Present()));
-      key_changes_.Add({chunk->collection, change.shard_key(), change.moved_to(), change.id(), time, now});
+      v1::KeyChangeRecord record;
+      record.set_collection_id(chunk->collection.value());
+      record.set_from_key(change.shard_key());
+      record.set_to_key(change.moved_to());
+      record.set_id(change.id());
+      record.set_time(time);
+      NoteKeyChange(record);
     }
     history_.Record({chunk->collection, change.shard_key(), change.id(), time, std::move(effect.old).value_or("")},
                     entry_time_);
   }
   return absl::OkStatus();
+}
+
+void Applier::NoteKeyChange(const v1::KeyChangeRecord& record) {
+  key_changes_.Add(record, std::max(entry_time_, HybridSpan(hybrid_->Present())), batch_.get());
 }
 
 void Applier::WriteChanges(std::span<const ChangeEffect> changes) {

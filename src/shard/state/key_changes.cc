@@ -4,8 +4,18 @@
 #include <iterator>
 #include <utility>
 
+#include "absl/strings/numbers.h"
+#include "common/base/status.h"
+
 namespace terrane::shard {
+namespace v1 = terrane::v1;
 namespace {
+
+constexpr std::string_view kKeyChangeCountRecord = "key_changes";
+
+std::string NameOfKeyChange(uint64_t slot) {
+  return StrCat("key_change/", slot);
+}
 
 size_t BytesOfKeyChange(const KeyChange& change) {
   constexpr size_t kBytesOfEvents = 200;
@@ -14,9 +24,50 @@ size_t BytesOfKeyChange(const KeyChange& change) {
 
 }  // namespace
 
-void KeyChanges::Add(KeyChange change) {
+absl::Status KeyChanges::Load(const storage::ReadView& view, uint64_t now) {
+  TERRANE_ASSIGN_OR_RETURN(const auto count, view.GetState(kKeyChangeCountRecord));
+  count_ = 0;
+  if (count && !absl::SimpleAtoi(*count, &count_)) return DataLoss("the record ", kKeyChangeCountRecord, " is damaged");
+  for (uint64_t number = count_ - std::min(count_, slots_); number < count_; ++number) {
+    const std::string name = NameOfKeyChange(number % slots_);
+    TERRANE_ASSIGN_OR_RETURN(const auto bytes, view.GetState(name));
+    v1::KeyChangeRecord record;
+    if (!bytes || !record.ParseFromString(*bytes)) return DataLoss("the record ", name, " is missing or damaged");
+    Remember(record, now);
+  }
+  return absl::OkStatus();
+}
+
+void KeyChanges::Add(const v1::KeyChangeRecord& record, uint64_t now, storage::ApplyBatch* batch) {
+  batch->PutState(NameOfKeyChange(count_++ % slots_), record.SerializeAsString());
+  batch->PutState(kKeyChangeCountRecord, StrCat(count_));
+  Remember(record, now);
+}
+
+std::vector<v1::KeyChangeRecord> KeyChanges::Latest(CollectionId collection, const KeyRange& range,
+                                                    size_t most_bytes) const {
+  std::vector<v1::KeyChangeRecord> latest;
   const MutexLock lock(mutex_);
-  // A replica may apply an entry again after it has installed a checkpoint.
+  size_t bytes = 0;
+  for (auto change = changes_.rbegin(); change != changes_.rend() && bytes < most_bytes; ++change) {
+    if (change->collection != collection || !range.Contains(change->from)) continue;
+    v1::KeyChangeRecord& record = latest.emplace_back();
+    record.set_collection_id(collection.value());
+    record.set_from_key(change->from);
+    record.set_to_key(change->to);
+    record.set_id(change->id);
+    record.set_time(change->time);
+    bytes += record.ByteSizeLong();
+  }
+  std::ranges::reverse(latest);
+  return latest;
+}
+
+void KeyChanges::Remember(const v1::KeyChangeRecord& record, uint64_t now) {
+  KeyChange change{CollectionId(record.collection_id()), record.from_key(), record.to_key(), record.id(), record.time(),
+                   std::max(now, record.time())};
+  const MutexLock lock(mutex_);
+  // A change comes again with a checkpoint, or with a chunk that returns.
   if (departures_.contains({change.collection, change.from, change.id, change.time})) return;
   const KeyChange& added = changes_.emplace_back(std::move(change));
   departures_.try_emplace({added.collection, added.from, added.id, added.time}, &added);

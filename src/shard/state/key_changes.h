@@ -2,8 +2,11 @@
 // one twice whose key jumps ahead. With this table, a read shows the document under the key that it had when the search began
 // (read/former_keys.h), and a write of many documents follows it to the new key (write/page_run.cc).
 //
-// Each replica notes the documents that leave a key of this shard, before the store shows that. Nothing survives the process,
-// or moves with a chunk.
+// Each replica notes the documents that leave a key of this shard, before the store shows that. The target of a move gets the
+// latest changes with the write fence. The records in the column family `state`:
+//
+//   "key_changes"        how many changes there have been (decimal)
+//   "key_change/" slot   KeyChangeRecord; the slots are used in a circle
 #pragma once
 
 #include <atomic>
@@ -17,8 +20,12 @@
 #include <vector>
 
 #include "common/base/ids.h"
+#include "common/base/key_range.h"
 #include "common/base/mutex.h"
 #include "shard/state/indexes.h"
+#include "storage/apply_batch.h"
+#include "storage/read_view.h"
+#include "terrane/v1/shard_log.pb.h"
 
 namespace terrane::shard {
 
@@ -34,16 +41,22 @@ struct KeyChange {
   uint64_t applied = 0;  // when this replica heard of it; not earlier than `time`
 };
 
-// Thread-safe.
+// The const functions are thread-safe. The others are for the apply thread.
 class KeyChanges {
  public:
   static constexpr size_t kUsualBytes = size_t{64} << 20;
 
-  // It forgets the oldest changes to stay within `most_bytes`.
-  explicit KeyChanges(size_t most_bytes = kUsualBytes) : most_bytes_(most_bytes) {}
+  // It forgets the oldest changes to stay within `most_bytes`. Other numbers of slots are for tests.
+  explicit KeyChanges(size_t most_bytes = kUsualBytes, uint64_t slots = uint64_t{1} << 17)
+      : most_bytes_(most_bytes), slots_(slots) {}
 
-  void Add(KeyChange change);
+  // In both, `now` is a hybrid time that no search has passed yet. kDataLoss: a record is damaged.
+  absl::Status Load(const storage::ReadView& view, uint64_t now);
+  void Add(const terrane::v1::KeyChangeRecord& record, uint64_t now, storage::ApplyBatch* batch);
 
+  // The latest changes that have left the range, the oldest first. They have about `most_bytes`.
+  std::vector<terrane::v1::KeyChangeRecord> Latest(CollectionId collection, const KeyRange& range,
+                                                   size_t most_bytes) const;
   // Whether a change of any collection was applied after `time`. It takes no lock.
   bool MayHaveAfter(uint64_t time) const { return last_applied_ > time; }
   bool HasAny(CollectionId collection) const;
@@ -69,9 +82,12 @@ class KeyChanges {
                                 uint64_t before = UINT64_MAX);
   static const KeyChange* Last(const Events& events, CollectionId collection, DocumentPlace place, uint64_t after,
                                uint64_t before = UINT64_MAX);
+  void Remember(const terrane::v1::KeyChangeRecord& record, uint64_t now);
   void ForgetOldest() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   const size_t most_bytes_;
+  const uint64_t slots_;
+  uint64_t count_ = 0;
   std::atomic<uint64_t> last_applied_ = 0;
   mutable Mutex mutex_;
   std::deque<KeyChange> changes_ ABSL_GUARDED_BY(mutex_);
