@@ -95,8 +95,8 @@ void RoutedCall::Start() {
   if (missing_ != nullptr) {
     if (const auto patience = missing_->patience())
       deadline_ = std::min(deadline_, environment_->clock->Now() + *patience);
-  } else if (!write_ && !has_transaction_ && scope_.caller != nullptr && scope_.caller->waivers().default_deadline &&
-             !scope_.caller->deadline()) {
+  } else if (!write_ && !has_transaction_ && caller_settings_ && caller_settings_->waivers.default_deadline &&
+             !caller_settings_->has_deadline) {
     const MonotonicTime now = environment_->clock->Now();
     deadline_ = std::max<MonotonicTime>(deadline_, now + environment_->default_deadline);
     patient_until_ = now + kDeadlinesForSilence * environment_->default_deadline;
@@ -307,8 +307,8 @@ void RoutedCall::Answered(absl::Status status) {
   const auto wait_longer = [&] {
     const bool waits_for_versions =
         detail && detail->reason() == v1::ErrorDetail::CHUNK_MOVING && (!write_ || in_transaction());
-    if ((waits_for_versions || (detail && (detail->claim() != 0 || detail->held_by_step()))) &&
-        scope_.caller != nullptr && !scope_.caller->deadline())
+    if ((waits_for_versions || (detail && (detail->claim() != 0 || detail->held_by_step()))) && caller_settings_ &&
+        !caller_settings_->has_deadline)
       deadline_ = std::max<MonotonicTime>(deadline_, environment_->clock->Now() + kTimeAfterLock);
   };
   // All requests may be repeated: every write carries a RetryId (document_service.h), or is an insert whose caller knows

@@ -166,6 +166,13 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   // applications.
   virtual void Ended(CallEnd end, absl::Status status) = 0;
 
+  // The caller of an abandoned read may be gone, so attempts use this copy.
+  struct CallerSettings {
+    rpc::Call::Waivers waivers;
+    uint32_t user = 0;
+    bool has_deadline = false;
+  };
+  const std::optional<CallerSettings>& caller_settings() const { return caller_settings_; }
   uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
   uint64_t name_revision() const { return name_revision_; }
@@ -217,6 +224,10 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   const bool write_;
   MonotonicTime deadline_ = scope_.deadline;  // later while the call waits for an open transaction
   const uint64_t request_id_ = scope_.caller != nullptr ? scope_.caller->id() : 0;
+  const std::optional<CallerSettings> caller_settings_ =
+      scope_.caller == nullptr
+          ? std::optional<CallerSettings>()
+          : CallerSettings{scope_.caller->waivers(), scope_.caller->user(), scope_.caller->deadline().has_value()};
   const bool has_transaction_ = scope_.caller != nullptr && scope_.caller->attachment() != nullptr;
   const std::shared_ptr<frames::MissingShards> missing_ =
       !write_ && scope_.caller != nullptr ? scope_.caller->missing_shards() : nullptr;
@@ -353,12 +364,12 @@ class ShardCall final : public RoutedCall {
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
     request.mutable_route()->set_name_revision(name_revision());
-    if (const rpc::Call* const caller = scope().caller) {
-      if (caller->waivers().validator) request.mutable_route()->set_skips_validator(true);
-      request.mutable_route()->set_allows_missing_key(caller->waivers().shard_key);
-      request.mutable_route()->set_fills_timestamps(caller->waivers().empty_timestamps);
-      request.mutable_route()->set_checks_ids(!caller->waivers().equal_ids);
-      request.mutable_route()->set_user(caller->user());
+    if (const auto& caller = caller_settings()) {
+      if (caller->waivers.validator) request.mutable_route()->set_skips_validator(true);
+      request.mutable_route()->set_allows_missing_key(caller->waivers.shard_key);
+      request.mutable_route()->set_fills_timestamps(caller->waivers.empty_timestamps);
+      request.mutable_route()->set_checks_ids(!caller->waivers.equal_ids);
+      request.mutable_route()->set_user(caller->user);
     }
     if constexpr (requires { request.read(); }) {
       if (has_older_shards() && request.read().mode() != v1::FOLLOWER) request.mutable_read()->set_whole_commits(true);
