@@ -18,8 +18,6 @@ namespace {
 using frames::Call;
 using frames::Done;
 
-constexpr size_t kMostBytesOfValues = 16 << 20;
-
 // Runs a statement, and runs it again if its name has got another meaning, as after a resharding or a rename.
 // Writes do that by themselves.
 template <typename Fn>
@@ -33,34 +31,31 @@ void RunWhereverItIs(StatementContext statement, std::string_view collection, Do
   fn(std::move(statement), std::move(ended));
 }
 
-// Ends a find through `done`, which may run it again.
-class EndingStream final : public FindStream {
- public:
-  EndingStream(std::shared_ptr<FindStream> to, Done done) : to_(std::move(to)), done_(std::move(done)) {}
-  const Call& call() const override { return to_->call(); }
-  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
-    to_->WriteThen(std::move(page), std::move(then));
-  }
-  void WriteAndFinish(FoundPage page, absl::Status status) override {
-    status.ok() ? to_->WriteAndFinish(std::move(page), std::move(status)) : Finish(std::move(status));
-  }
-  void Finish(absl::Status status) override { done_(std::move(status)); }
-  std::optional<Demand> FirstDemand() override { return to_->FirstDemand(); }
-  void EndBatch() override { to_->EndBatch(); }
-  void WhenWanted(std::function<void(std::optional<Demand>)> then) override { to_->WhenWanted(std::move(then)); }
-
- private:
-  const std::shared_ptr<FindStream> to_;
-  const Done done_;
-};
-
 // Runs the pipeline again if a view that it reads has changed.
-void RunWithoutCollection(const StatementContext& statement, const v1::AggregateRequest* request,
-                          const std::shared_ptr<FindStream>& stream) {
-  Done ended = [statement, request, stream](absl::Status status) {
-    IsCollectionReplaced(status) ? RunWithoutCollection(statement, request, stream) : stream->Finish(std::move(status));
-  };
-  RunAggregate(statement, *request, std::make_shared<EndingStream>(stream, std::move(ended)));
+Task<> RunWithoutCollection(StatementContext statement, const v1::AggregateRequest& request, FindStream* stream) {
+  while (true) {
+    const absl::Status status = co_await RunAggregate(statement, request, stream);
+    if (!IsCollectionReplaced(status)) co_return status;
+  }
+}
+
+Task<> RunDistinct(StatementContext statement, const v1::DistinctRequest& request, v1::DistinctResponse* response) {
+  TERRANE_CO_ASSIGN_OR_RETURN(const std::string filter,
+                              ToBson(request.format(), request.filter(), "filter", v1::ErrorDetail::BAD_FILTER));
+  v1::AggregateRequest aggregate;
+  TERRANE_CO_ASSIGN_OR_RETURN(*aggregate.mutable_pipeline(), DistinctPipeline(request.field(), filter));
+  aggregate.set_collection(request.collection());
+  *aggregate.mutable_read() = request.read();
+  aggregate.mutable_search()->set_distinct(request.field());
+  CollectedStream values(size_t{16} << 20);
+  const absl::Status status = co_await RunAggregate(statement, aggregate, &values);
+  if (values.is_full())
+    co_return absl::ResourceExhaustedError(
+        "the values of the field have more than 16 MiB; use an aggregation with $group, which streams them");
+  TERRANE_CO_RETURN_IF_ERROR(status);
+  for (const std::string_view value : values.all.documents)
+    *response->add_values() = InFormat(request.format(), std::string(value));
+  co_return absl::OkStatus();
 }
 
 // Wraps the end of a write with a RetryId. If its collection is missing, an earlier attempt may have run in one that had the
@@ -114,61 +109,37 @@ void DocumentHandlers::Write(const Call& call, const WriteList* list, WriteAnswe
   Open(call, list->collection, std::move(done), run);
 }
 
-void DocumentHandlers::Find(const v1::FindRequest* request, std::shared_ptr<FindStream> stream) const {
-  const Call& call = stream->call();
-  // The statement keeps the stream alive, because `statement.caller` points into it.
-  Done refused = [stream](absl::Status status) { stream->Finish(std::move(status)); };
-  Open(call, request->collection(), std::move(refused), [request, stream](StatementContext statement, Done done) {
-    RunFind(std::move(statement), *request, std::make_shared<EndingStream>(stream, std::move(done)));
+template <typename Request, typename Response, typename Run>
+void DocumentHandlers::ReadBy(const Call& call, const Request* request, Response* response, Done done, Run run) const {
+  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
+    WhenEnded(run(std::move(statement), *request, response), std::move(done));
   });
 }
 
-void DocumentHandlers::Aggregate(const v1::AggregateRequest* request, std::shared_ptr<FindStream> stream) const {
-  const Call& call = stream->call();
+void DocumentHandlers::Find(const Call& call, const v1::FindRequest* request, FindStream* stream, Done done) const {
+  ReadBy(call, request, stream, std::move(done), &RunFind);
+}
+
+void DocumentHandlers::Aggregate(const Call& call, const v1::AggregateRequest* request, FindStream* stream,
+                                 Done done) const {
   if (request->collection().ends_with(kWithoutCollection)) {
-    const MonotonicTime deadline = call.DeadlineOr(environment_->default_deadline);
-    const StatementContext statement{environment_, nullptr, deadline, &call};
-    return RunWithoutCollection(statement, request, stream);
+    const StatementContext statement{environment_, nullptr, call.DeadlineOr(environment_->default_deadline), &call};
+    WhenEnded(RunWithoutCollection(statement, *request, stream), std::move(done));
+    return;
   }
-  Done refused = [stream](absl::Status status) { stream->Finish(std::move(status)); };
-  Open(call, request->collection(), std::move(refused),
-       [request, stream](const StatementContext& statement, Done done) {
-         RunAggregate(statement, *request, std::make_shared<EndingStream>(stream, std::move(done)));
-       });
+  ReadBy(call, request, stream, std::move(done), [](StatementContext statement, const auto& pipeline, FindStream* to) {
+    return RunAggregate(std::move(statement), pipeline, to);
+  });
 }
 
 void DocumentHandlers::Explain(const Call& call, const v1::ExplainRequest* request, v1::ExplainResponse* response,
                                Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    response->Clear();  // if it runs again
-    RunExplain(std::move(statement), *request, response, std::move(done));
-  });
+  ReadBy(call, request, response, std::move(done), &RunExplain);
 }
 
 void DocumentHandlers::Distinct(const Call& call, const v1::DistinctRequest* request, v1::DistinctResponse* response,
                                 Done done) const {
-  Open(call, request->collection(), std::move(done), [&call, request, response](StatementContext statement, Done done) {
-    const auto filter = ToBson(request->format(), request->filter(), "filter", v1::ErrorDetail::BAD_FILTER);
-    if (!filter.ok()) return done(filter.status());
-    const auto pipeline = DistinctPipeline(request->field(), *filter);
-    if (!pipeline.ok()) return done(pipeline.status());
-    v1::AggregateRequest aggregate;
-    aggregate.set_collection(request->collection());
-    aggregate.set_pipeline(*pipeline);
-    *aggregate.mutable_read() = request->read();
-    aggregate.mutable_search()->set_distinct(request->field());
-    auto take = [request, response, done = std::move(done)](absl::Status status, FoundPage& all) {
-      if (all.documents.bytes() > kMostBytesOfValues) {
-        status =
-            absl::ResourceExhaustedError(StrCat("the values of the field have more than ", kMostBytesOfValues >> 20,
-                                                " MiB; use an aggregation with $group, which streams them"));
-      }
-      for (size_t i = 0; status.ok() && i < all.documents.size(); ++i)
-        *response->add_values() = InFormat(request->format(), std::string(all.documents[i]));
-      done(std::move(status));
-    };
-    RunAggregate(statement, aggregate, std::make_shared<CollectedStream>(&call, std::move(take), kMostBytesOfValues));
-  });
+  ReadBy(call, request, response, std::move(done), &RunDistinct);
 }
 
 void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request, v1::InsertResponse* response,
@@ -180,9 +151,7 @@ void DocumentHandlers::Insert(const Call& call, const v1::InsertRequest* request
 
 void DocumentHandlers::FindOne(const Call& call, const v1::FindOneRequest* request, v1::FindOneResponse* response,
                                Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    WhenEnded(RunFindOne(std::move(statement), *request, response), std::move(done));
-  });
+  ReadBy(call, request, response, std::move(done), &RunFindOne);
 }
 
 void DocumentHandlers::Update(const Call& call, const v1::UpdateRequest* request, v1::UpdateResponse* response,
@@ -224,9 +193,7 @@ void DocumentHandlers::BulkWrite(const Call& call, const v1::BulkWriteRequest* r
 
 void DocumentHandlers::Count(const Call& call, const v1::CountRequest* request, v1::CountResponse* response,
                              Done done) const {
-  Open(call, request->collection(), std::move(done), [=](StatementContext statement, Done done) {
-    WhenEnded(RunCount(std::move(statement), *request, response), std::move(done));
-  });
+  ReadBy(call, request, response, std::move(done), &RunCount);
 }
 
 void DocumentHandlers::AddTo(frames::Methods* methods) const {

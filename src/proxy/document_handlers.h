@@ -18,16 +18,16 @@ struct WriteList;
 // After the name of a database, it stands for no collection. A pipeline over it must begin with $documents.
 inline constexpr std::string_view kWithoutCollection = ".$cmd.aggregate";
 
-// Thread-safe. Call, request and response must live until `done` is called.
+// Thread-safe. Call, request and response or stream must live until `done` is called.
 class DocumentHandlers {
  public:
   // `environment` must outlive this object.
   explicit DocumentHandlers(const StatementEnvironment* environment) : environment_(environment) {}
   const StatementEnvironment& environment() const { return *environment_; }
 
-  // The request must live until the stream is finished.
-  void Find(const v1::FindRequest* request, std::shared_ptr<FindStream> stream) const;
-  void Aggregate(const v1::AggregateRequest* request, std::shared_ptr<FindStream> stream) const;
+  void Find(const frames::Call& call, const v1::FindRequest* request, FindStream* stream, frames::Done done) const;
+  void Aggregate(const frames::Call& call, const v1::AggregateRequest* request, FindStream* stream,
+                 frames::Done done) const;
   void Explain(const frames::Call& call, const v1::ExplainRequest* request, v1::ExplainResponse* response,
                frames::Done done) const;
   void Distinct(const frames::Call& call, const v1::DistinctRequest* request, v1::DistinctResponse* response,
@@ -66,6 +66,9 @@ class DocumentHandlers {
   // Opens the collection, then calls fn(StatementContext, Done).
   template <typename Fn>
   void Open(const frames::Call& call, std::string_view collection, frames::Done done, Fn fn) const;
+  // Opens the collection, then awaits run(StatementContext, request, response).
+  template <typename Request, typename Response, typename Run>
+  void ReadBy(const frames::Call& call, const Request* request, Response* response, frames::Done done, Run run) const;
   template <typename Request, typename Response>
   void WriteBy(const frames::Call& call, const Request* request, Response* response, frames::Done done) const;
 

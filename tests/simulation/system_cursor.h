@@ -29,6 +29,7 @@ class SimulatedCursor final : public proxy::FindStream {
         call_(std::nullopt, timeout, proxy),
         reply_(std::move(reply)) {}
   const v1::FindRequest* request() const { return &request_; }
+  const frames::Call& call() const { return call_; }
 
   void GetMore(Reply reply) {
     reply_ = std::move(reply);
@@ -38,35 +39,27 @@ class SimulatedCursor final : public proxy::FindStream {
   void Close() {
     is_closed_ = true;
     reply_ = nullptr;
-    if (wanted_) std::exchange(wanted_, nullptr)(std::nullopt);
+    if (wanted_) std::exchange(wanted_, nullptr)(absl::CancelledError("the client has gone"));
+  }
+
+  void Finish(absl::Status status) {
+    end_ = std::move(status);
+    Answer();
   }
 
   // proxy::FindStream
-  const frames::Call& call() const override { return call_; }
-  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override {
-    Take(page);
-    then(!is_closed_);
-  }
-  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override {
-    Take(page);
-    Finish(std::move(status));
-  }
-  void Finish(absl::Status status) override {
-    if (!end_) end_ = std::move(status);
-    Answer();
+  void Write(proxy::FoundPage page) override {
+    for (const std::string_view document : page.documents) documents_.emplace_back(document);
   }
   std::optional<proxy::Demand> FirstDemand() override { return demand_; }
-  void EndBatch() override { Answer(); }
-  void WhenWanted(std::function<void(std::optional<proxy::Demand>)> then) override {
-    if (is_closed_) return then(std::nullopt);
-    if (reply_) return then(demand_);
-    wanted_ = std::move(then);
+  Task<absl::StatusOr<proxy::Demand>> NextDemand() override {
+    Answer();
+    if (is_closed_) co_return absl::CancelledError("the client has gone");
+    if (reply_) co_return demand_;
+    co_return co_await Callback<absl::StatusOr<proxy::Demand>>([&](auto then) { wanted_ = then; });
   }
 
  private:
-  void Take(const proxy::FoundPage& page) {
-    for (const std::string_view document : page.documents) documents_.emplace_back(document);
-  }
   void Answer() {
     const Reply reply = std::exchange(reply_, nullptr);
     if (!reply || !proxy_.alive()) return;
@@ -78,7 +71,7 @@ class SimulatedCursor final : public proxy::FindStream {
   const proxy::Demand demand_;
   const frames::Call call_;
   Reply reply_;  // null: the client waits for nothing
-  std::function<void(std::optional<proxy::Demand>)> wanted_;
+  std::function<void(absl::StatusOr<proxy::Demand>)> wanted_;
   std::vector<std::string> documents_;
   std::optional<absl::Status> end_;
   bool is_closed_ = false;

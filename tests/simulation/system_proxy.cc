@@ -118,17 +118,14 @@ class Proxy::Pages final : public proxy::FindStream {
   Pages(Proxy* proxy, const Request& request, Time timeout, PagesDone done)
       : request_(request), proxy_(*proxy), call_(proxy->Now() + timeout, std::nullopt, proxy), done_(std::move(done)) {}
   const Request* request() const { return &request_; }
+  const frames::Call& call() const { return call_; }
 
-  const frames::Call& call() const override { return call_; }
-  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override {
-    pages_.push_back(std::move(page));
-    proxy_.timer_->After(proxy_.world().Between(0ms, 2ms), [then = std::move(then)] { then(true); });
+  void Write(proxy::FoundPage page) override { pages_.push_back(std::move(page)); }
+  Task<> AwaitRoom() override {
+    const Time delay = proxy_.world().Between(0ms, 2ms);
+    co_return co_await Callback([&](auto then) { proxy_.timer_->After(delay, [then] { then(absl::OkStatus()); }); });
   }
-  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override {
-    pages_.push_back(std::move(page));
-    Finish(std::move(status));
-  }
-  void Finish(absl::Status status) override {
+  void Finish(absl::Status status) {
     const PagesDone done = std::exchange(done_, nullptr);
     if (!done || !proxy_.alive()) return;
     status.ok() ? done(std::move(pages_)) : done(std::move(status));
@@ -216,12 +213,14 @@ void Proxy::Find(const v1::FindRequest& request, Time timeout,
 
 void Proxy::Stream(const v1::FindRequest& request, Time timeout, PagesDone reply) {
   auto pages = std::make_shared<Pages<v1::FindRequest>>(this, request, timeout, std::move(reply));
-  host_->documents()->Find(pages->request(), pages);
+  host_->documents()->Find(pages->call(), pages->request(), pages.get(),
+                           [pages](absl::Status end) { pages->Finish(std::move(end)); });
 }
 
 void Proxy::Stream(const v1::AggregateRequest& request, Time timeout, PagesDone reply) {
   auto pages = std::make_shared<Pages<v1::AggregateRequest>>(this, request, timeout, std::move(reply));
-  host_->documents()->Aggregate(pages->request(), pages);
+  host_->documents()->Aggregate(pages->call(), pages->request(), pages.get(),
+                                [pages](absl::Status end) { pages->Finish(std::move(end)); });
 }
 
 std::shared_ptr<SimulatedCursor> Proxy::OpenCursor(const v1::FindRequest& request, proxy::Demand demand,
@@ -229,7 +228,8 @@ std::shared_ptr<SimulatedCursor> Proxy::OpenCursor(const v1::FindRequest& reques
   demand.memory = &cursor_memory_;
   auto cursor = std::make_shared<SimulatedCursor>(this, request, demand, timeout, std::move(reply));
   cursors_.push_back(cursor);
-  host_->documents()->Find(cursor->request(), cursor);
+  host_->documents()->Find(cursor->call(), cursor->request(), cursor.get(),
+                           [cursor](absl::Status end) { cursor->Finish(std::move(end)); });
   return cursor;
 }
 

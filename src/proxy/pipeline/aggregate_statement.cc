@@ -20,7 +20,6 @@
 #include "proxy/pipeline/pipeline_reads.h"
 #include "proxy/pipeline/pipeline_writer.h"
 #include "proxy/read/page_deadline.h"
-#include "proxy/read/page_window.h"
 #include "proxy/read/query_plan.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/route/replaced.h"
@@ -28,30 +27,43 @@
 namespace terrane::proxy {
 namespace {
 
-constexpr int kAnswersInFlight = 2;
 constexpr int64_t kAnswerBytes = 1 << 20;
 
 // Pulls the results from the pipeline's flow, and hands them to the client or to the writer of $out or $merge. Computing
 // them can take long, so only small, light ones run on the threads that read answers.
-class AggregateStatement : public std::enable_shared_from_this<AggregateStatement> {
+class AggregateStatement {
  public:
   AggregateStatement(const StatementContext& context, const v1::AggregateRequest& request,
-                     std::optional<v1::DocumentFormat> of_find, std::shared_ptr<FindStream> stream)
+                     std::optional<v1::DocumentFormat> of_find, FindStream* stream)
       : context_{.statement = context,
                  .collection = request.collection(),
                  .read = request.read(),
-                 .deadline = PageDeadline(context, stream->call()),
-                 .strand = std::make_shared<Strand>(context.environment->executor),
+                 .deadline = PageDeadline(context),
+                 .show_life = [this] { return ShowLife(); },
                  .search = request.search(),
                  .moment = MomentFor(context, request.read()),
                  .has_no_order = of_find && !context.collection->is_view()},
         format_(of_find.value_or(request.format())),
         is_find_(of_find.has_value()),
-        stream_(std::move(stream)) {}
+        stream_(stream) {}
 
-  void Run(const v1::AggregateRequest& request) {
-    if (absl::Status bad = Plan(request); !bad.ok()) return stream_->Finish(bad);
-    context_.strand->Start([this] { Begin(); }, [self = shared_from_this()] { self->Step(); });
+  Task<> Run(const v1::AggregateRequest& request) {
+    TERRANE_CO_RETURN_IF_ERROR(Plan(request));
+    if (context_.read.after_time() != 0)
+      TERRANE_CO_RETURN_IF_ERROR(co_await AwaitTime(context_.statement, context_.read.after_time()));
+    BeginFlow();
+    absl::Status status = co_await Produce();
+    EndFlow();
+    if (writer_ != nullptr) {
+      const absl::Status closed = co_await writer_->Close(status);
+      status = status.ok() ? OfWriter(closed) : closed;
+    }
+    if (status.ok()) stream_->Write(std::move(answer_));
+    // The error loses its reason. Clients send a request again if that says that it was not begun.
+    if (has_merged_ && (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)))
+      co_return MakeStatus(status.code(), "a part of the results may be written: ", MessageOf(status));
+    // With this reason, the proxy would begin again.
+    co_return has_given_results_&& IsCollectionReplaced(status) ? Unavailable(MessageOf(status)) : status;
   }
 
  private:
@@ -85,7 +97,6 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     if (pipeline_.output() != nullptr) TERRANE_RETURN_IF_ERROR(MakeWriter(*pipeline_.output()));
     may_spill_ = request.allow_disk_use();
     if (const std::optional<Demand> demand = stream_->FirstDemand()) first_batch_ = demand->room.documents;
-    BeginFlow();
     return absl::OkStatus();
   }
 
@@ -132,7 +143,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
 
   absl::Status MakeWriter(const query::Output& output) {
     stage_ = output.replaces_collection ? "$out" : "$merge";
-    if (stream_->call().attachment() != nullptr) {
+    if (context_.statement.caller->attachment() != nullptr) {
       return rpc::WithReason(FailedPrecondition(stage_, " cannot run in a transaction or at a snapshot"),
                              v1::ErrorDetail::NOT_IN_TRANSACTION);
     }
@@ -146,7 +157,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
     return absl::OkStatus();
   }
 
-  const StatementEnvironment& environment() const { return *context_.statement.environment; }
+  const StatementEnvironment& environment() const { return context_.environment(); }
   uint32_t Icu() const {
     const OpenCollection* const own = context_.statement.collection.get();
     return own != nullptr ? own->icu : environment().calls->table->Get()->request_settings().icu();
@@ -156,51 +167,43 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   }
   MonotonicTime Now() const { return context_.statement.clock().Now(); }
 
-  // Runs on the thread of the request, so it only asks for the first page.
-  void Begin() {
-    if (writer_ != nullptr) writer_->Open(UntilWritten());
-    if (std::vector<NamedView> views = reads_->ViewsReadBy(pipeline_); !views.empty())
-      return AwaitViews(std::move(views));
-    if (writer_ != nullptr || pipeline_.makes_documents() || reads_view()) return context_.strand->StepAgain();
-    Step();
-  }
-
-  void AwaitViews(std::vector<NamedView> views) {
-    waits_for_views_ = true;
-    const v1::ReadOptions read = writer_ != nullptr ? v1::ReadOptions() : context_.read;
-    WhenEnded(ConfirmViews(environment().calls, std::move(views), read, context_.deadline()),
-              context_.strand->Await([this](const absl::Status& status) {
-                waits_for_views_ = false;
-                error_.Update(status);
-              }));
-  }
-
-  void Step() {
-    if (context_.strand->is_overloaded() && flow_)
-      error_.Update(Unavailable("too many requests are waiting here; try again"));
-    if (flow_ && reads_->must_begin_again() && error_.ok()) {
-      if (context_.strand->is_waiting()) return;
-      if (context_.statement.caller != nullptr) context_.statement.caller->NoteResent();
-      BeginFlow();
+  // On the thread of the request, it only asks for the first page.
+  Task<> Produce() {
+    if (writer_ != nullptr) TERRANE_CO_RETURN_IF_ERROR(OfWriter(co_await writer_->Open()));
+    const std::vector<NamedView> views = reads_->ViewsReadBy(pipeline_);
+    if (!views.empty()) {
+      const v1::ReadOptions read = writer_ != nullptr ? v1::ReadOptions() : context_.read;
+      TERRANE_CO_RETURN_IF_ERROR(co_await ConfirmViews(environment().calls, views, read, context_.deadline()));
     }
-    if (error_.ok() && flow_ && !waits_for_client_ && !waits_for_writer_ && !waits_for_views_ && !waits_for_demand_)
-      error_.Update(Produce());
-    if (!error_.ok()) flow_.reset();
-    if (!flow_) memory_.Force(0);
-    if (!waits_for_client_ && (flow_ || waits_for_writer_) && Now() - last_answer_ > kSignOfLife) Answer();
-    if (flow_ || context_.strand->is_waiting()) return;
-    if (writer_ != nullptr && !std::exchange(is_closing_, true)) writer_->Close(error_, UntilWritten());
-    if (context_.strand->is_waiting()) return;
-    context_.strand->Stop();
-    // The error loses its reason. Clients send a request again if that says that it was not begun.
-    if (has_merged_ && (absl::IsUnavailable(error_) || absl::IsDeadlineExceeded(error_)))
-      error_ = MakeStatus(error_.code(), "a part of the results may be written: ", MessageOf(error_));
-    // With this reason, the proxy would begin again.
-    if (has_given_results_ && IsCollectionReplaced(error_)) error_ = Unavailable(MessageOf(error_));
-    error_.ok() ? stream_->WriteAndFinish(std::move(answer_), error_) : stream_->Finish(error_);
+    if (writer_ != nullptr || pipeline_.makes_documents() || reads_view() || !views.empty())
+      TERRANE_CO_RETURN_IF_ERROR(co_await OnExecutor(environment().executor));
+    while (true) {
+      TERRANE_CO_ASSIGN_OR_RETURN(const query::Pulled pulled, PullResults());
+      if (pulled == query::Pulled::kEnd) EndFlow();
+      absl::Status status;
+      const bool writes = !unwritten_.empty() && pulled != query::Pulled::kWaiting;
+      if (writes) {
+        status = OfWriter(co_await WriteResults());
+      } else if (flow_ && (reads_->IsBatchFull() || (!answer_.documents.empty() && !HoldsResults()) || IsSilent())) {
+        status = co_await Answer();
+      } else if (flow_) {
+        TERRANE_CO_RETURN_IF_ERROR(co_await reads_->Continue());
+        if (reads_->must_begin_again()) BeginAgain();
+        continue;
+      }
+      if (!flow_) co_return status;
+      status.Update(co_await OnExecutor(environment().executor));  // also after an error, which frees the flow
+      TERRANE_CO_RETURN_IF_ERROR(status);
+      if (!writes) last_answer_ = Now();  // or signs of life could keep a slow statement from reading
+    }
   }
 
-  absl::Status Produce() {
+  void BeginAgain() {
+    context_.statement.caller->NoteResent();
+    BeginFlow();
+  }
+
+  absl::StatusOr<query::Pulled> PullResults() {
     reads_->BeginTurn();
     query::Pulled pulled = query::Pulled::kDocument;
     std::string result;
@@ -209,21 +212,22 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
       if (pulled == query::Pulled::kDocument) TERRANE_RETURN_IF_ERROR(Add(result));
     }
     TERRANE_RETURN_IF_ERROR(MayContinue());
-    if (pulled == query::Pulled::kEnd) flow_.reset();
-    if (!unwritten_.empty() && pulled != query::Pulled::kWaiting) {
-      bytes_ = 0;
-      reads_->KeepResults();
-      has_merged_ = !pipeline_.output()->replaces_collection;
-      writer_->Write(std::exchange(unwritten_, {}), UntilWritten());
-      if (!waits_for_writer_) context_.strand->StepAgain();
-    } else if (flow_ && reads_->IsBatchFull()) {
-      EndBatch();
-    } else if (flow_ && !answer_.documents.empty() && !HoldsResults()) {
-      Answer();
-    } else if (flow_) {
-      reads_->Continue();
-    }
-    return absl::OkStatus();
+    return pulled;
+  }
+
+  void EndFlow() {
+    flow_.reset();
+    memory_.Force(0);
+  }
+
+  Task<> WriteResults() {
+    bytes_ = 0;
+    reads_->KeepResults();
+    has_merged_ = !pipeline_.output()->replaces_collection;
+    return writer_->Write(std::exchange(unwritten_, {}));
+  }
+  absl::Status OfWriter(const absl::Status& status) const {
+    return status.ok() ? status : Annotate(UnlessGone(status, writer_->target()), stage_);
   }
 
   // While the first batch is incomplete, the pipeline can begin again at a later moment.
@@ -232,22 +236,10 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
            std::ssize(answer_.documents) <= first_batch_;
   }
 
-  void EndBatch() {
-    Answer();
-    waits_for_demand_ = true;
-    stream_->EndBatch();
-    stream_->WhenWanted(context_.strand->Await([this](const std::optional<Demand>& demand) {
-      waits_for_demand_ = false;
-      demand ? reads_->BeginBatch(demand->room) : error_.Update(absl::CancelledError("the client has gone"));
-    }));
-  }
-
   absl::Status MayContinue() {
     const frames::Call* const caller = context_.statement.caller;
-    if (caller != nullptr) {
-      Scheduler::TakeTurn(caller->user(), caller->deadline(), [caller] { return caller->cancelled(); });
-      if (caller->cancelled()) return absl::CancelledError("the caller went away");
-    }
+    Scheduler::TakeTurn(caller->user(), caller->deadline(), [caller] { return caller->cancelled(); });
+    if (caller->cancelled()) return absl::CancelledError("the caller went away");
     if (memory_.Resize(flow_->memory_bytes())) return absl::OkStatus();
     return absl::ResourceExhaustedError(
         "all pipelines and sorts of this proxy together need more memory than max-pipeline-bytes allows; "
@@ -274,7 +266,7 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   }
 
   // An answer without documents shows that the pipeline is still running.
-  void Answer() {
+  Task<> Answer() {
     if (writer_ == nullptr) bytes_ = 0;
     has_given_results_ = has_given_results_ || !answer_.documents.empty();
     if (has_given_results_) reads_->KeepResults();
@@ -283,31 +275,22 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
       answer_.begins_moment = std::exchange(moment_of_answer_, changes) != changes;
     }
     last_answer_ = Now();
-    waits_for_client_ = true;
-    const auto write = [this](std::function<void(bool)> written) {
-      stream_->WriteThen(std::exchange(answer_, FoundPage()), std::move(written));
-    };
-    window_->Write(write, context_.strand->Await([this](bool ok) {
-      waits_for_client_ = false;
-      if (!ok) error_.Update(absl::CancelledError("the client has gone"));
-    }));
+    stream_->Write(std::exchange(answer_, FoundPage()));
+    if (!reads_->IsBatchFull()) co_return co_await stream_->AwaitRoom();
+    TERRANE_CO_ASSIGN_OR_RETURN(const Demand demand, co_await stream_->NextDemand());
+    reads_->BeginBatch(demand.room);
+    co_return absl::OkStatus();
   }
-
-  // The callback for a function of the writer.
-  frames::Done UntilWritten() {
-    waits_for_writer_ = true;
-    return [this, had_failed = !error_.ok()](const absl::Status& status) {
-      waits_for_writer_ = false;
-      if (status.ok()) return;
-      error_ = had_failed ? status : Annotate(UnlessGone(status, writer_->target()), stage_);
-    };
+  bool IsSilent() const { return Now() - last_answer_ > kSignOfLife; }
+  Task<> ShowLife() {
+    if (!IsSilent()) co_return absl::OkStatus();
+    co_return co_await Answer();
   }
 
   PipelineContext context_;
   const v1::DocumentFormat format_;
   const bool is_find_;
-  const std::shared_ptr<FindStream> stream_;
-  const std::shared_ptr<PageWindow> window_ = std::make_shared<PageWindow>(kAnswersInFlight);
+  FindStream* const stream_;
   query::Pipeline pipeline_;
   document::Projection projection_;
   document::Filter matched_;                        // chooses the element for a path of the projection that ends with $
@@ -324,27 +307,17 @@ class AggregateStatement : public std::enable_shared_from_this<AggregateStatemen
   int64_t first_batch_ = INT64_MAX;
   uint64_t moment_of_answer_ = 0;
   bool may_spill_ = false;
-  bool waits_for_client_ = false;
-  bool waits_for_writer_ = false;
-  bool waits_for_views_ = false;
-  bool waits_for_demand_ = false;
   bool has_given_results_ = false;
   bool has_merged_ = false;
-  bool is_closing_ = false;
-  absl::Status error_;
   MonotonicTime last_answer_ = Now();
 };
 
 }  // namespace
 
-void RunAggregate(const StatementContext& context, const v1::AggregateRequest& request,
-                  std::shared_ptr<FindStream> stream) {
-  std::make_shared<AggregateStatement>(context, request, std::nullopt, std::move(stream))->Run(request);
-}
-
-void RunSort(const StatementContext& context, const v1::AggregateRequest& request, v1::DocumentFormat format,
-             std::shared_ptr<FindStream> stream) {
-  std::make_shared<AggregateStatement>(context, request, format, std::move(stream))->Run(request);
+Task<> RunAggregate(StatementContext context, const v1::AggregateRequest& request, FindStream* stream,
+                    std::optional<v1::DocumentFormat> of_find) {
+  AggregateStatement statement(context, request, of_find, stream);
+  co_return co_await statement.Run(request);
 }
 
 }  // namespace terrane::proxy

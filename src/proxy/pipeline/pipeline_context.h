@@ -7,18 +7,21 @@
 #include <string_view>
 
 #include "common/base/status.h"
+#include "common/runtime/on_executor.h"
+#include "common/runtime/task.h"
 #include "net/rpc/status.h"
-#include "proxy/pipeline/strand.h"
 #include "proxy/statement.h"
 
 namespace terrane::proxy {
 
 struct PipelineContext {
+  const StatementEnvironment& environment() const { return *statement.environment; }
+
   StatementContext statement;  // its collection is null if the pipeline has none
   std::string collection;      // the name in the request
   v1::ReadOptions read;
   std::function<MonotonicTime()> deadline;  // for the next request
-  std::shared_ptr<Strand> strand;           // on which all parts run
+  std::function<Task<>()> show_life;        // answers the client if it has heard nothing for a second
   v1::SearchOptions search;
   std::shared_ptr<Moment> moment;  // of all its reads; may be null
   bool has_no_order = false;       // the shards have said that they cannot sort

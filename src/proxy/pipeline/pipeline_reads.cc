@@ -35,12 +35,11 @@ struct PipelineReads::Reading {
   std::string collection;
   query::Pipeline part;
   std::optional<query::SortedRead> sorted;  // set: instead of `part`
-  std::shared_ptr<Search> search;           // null: it has not begun
+  std::unique_ptr<Search> search;           // null: it has not begun
   PackedStrings page;
   size_t next = 0;                  // in the page
   std::optional<absl::Status> end;  // set: no page follows
   bool is_requested = false;
-  bool is_abandoned = false;
   bool is_reopened = false;
   // Of a paced read: as in query::Pace, and what it has got for that batch.
   uint64_t batch = 0;
@@ -54,7 +53,7 @@ class PipelineReads::Reader final : public query::Source {
   Reader(PipelineReads* reads, Reading reading)
       : reads_(*reads), reading_(std::make_shared<Reading>(std::move(reading))) {}
   ~Reader() override {
-    reading_->is_abandoned = true;
+    std::erase(reads_.wanted_, reading_);
     reading_->search.reset();
   }
 
@@ -192,9 +191,42 @@ bool PipelineReads::WantsPause() {
   return has_paused_;
 }
 
-void PipelineReads::Continue() {
-  for (const std::shared_ptr<Reading>& reading : std::exchange(wanted_, {})) Request(reading);
-  if (has_paused_ || !context_.strand->is_waiting()) context_.strand->StepAgain();
+Task<> PipelineReads::Continue() {
+  std::vector<std::shared_ptr<Reading>> asked = std::exchange(wanted_, {});
+  for (const std::shared_ptr<Reading>& reading : asked) {
+    if (reading->search != nullptr) continue;
+    const absl::Status begun = co_await Begin(reading.get());
+    if (reading->search == nullptr) reading->end = begun;
+  }
+  std::erase_if(asked, [](const auto& reading) { return reading->search == nullptr; });
+  std::vector<Task<absl::StatusOr<WalkPage>>> pages;
+  pages.reserve(asked.size());
+  for (const auto& reading : asked) pages.push_back(reading->search->Next(RoomOfPage(reading.get())));
+  bool has_passed = false;
+  for (size_t i = 0; i < asked.size(); ++i) {
+    absl::StatusOr<WalkPage> page = co_await pages[i];
+    if (page.ok() && page->no_order) page = query::NoOrder();
+    // No other page could be read at its time.
+    if (page.ok() && !page->is_last && !page->is_full && context_.moment != nullptr) {
+      const Moment::State moment = context_.moment->state();
+      if (moment.time == 0 && moment.changes == 0 && !moment.is_over) page = MomentPassed();
+    }
+    quick_bytes_ = page.ok() ? quick_bytes_ - InputBytesOf(page->documents) : 0;
+    has_passed = has_passed || IsMomentPassed(page.status());
+    if (page.ok()) {
+      Take(asked[i].get(), *std::move(page));
+    } else if (IsMomentPassed(page.status()) || Failed(asked[i].get(), page.status())) {
+      wanted_.push_back(asked[i]);
+    }
+  }
+  if (has_passed) {
+    must_begin_again_ = may_begin_again_;
+    co_await Callback<bool>([&](auto then) { context_.moment->Advance(then); });
+    // The results so far are of the earlier moment, so they end the batch.
+    if (pace_ && pace_->documents.left != pace_->documents.whole) pace_->documents.left = 0;
+  }
+  if (quick_bytes_ > 0 && !asked.empty() && !has_paused_) co_return absl::OkStatus();
+  co_return co_await OnExecutor(context_.environment().executor);
 }
 
 std::string PipelineReads::FullName(const std::string& collection) const {
@@ -202,50 +234,33 @@ std::string PipelineReads::FullName(const std::string& collection) const {
   return StrCat(access::DatabaseIn(context_.collection), ".", collection.empty() ? source_ : collection);
 }
 
-void PipelineReads::Request(const std::shared_ptr<Reading>& reading) {
-  if (reading->is_abandoned) return;
-  if (reading->search != nullptr) return NextPage(reading);
-  const auto known = known_.find(reading->collection);
-  if (known == known_.end()) return Open(reading);
+// Sets the reading's search, unless there is no such collection.
+Task<> PipelineReads::Begin(Reading* reading) {
   StatementContext statement = context_.statement;
-  statement.collection = known->second.collection;
-  statement.follows_collection = known->second.has_answered;
-  absl::Status status;
-  if (statement.collection != nullptr && statement.collection->is_view()) {
-    status = rpc::WithReason(
+  if (!known_.contains(reading->collection)) {
+    const std::string name = FullName(reading->collection);
+    const auto opened = co_await Callback<absl::StatusOr<std::shared_ptr<const OpenCollection>>>(
+        [&](auto then) { statement.environment->catalog->OpenFor(statement.caller, name, context_.deadline(), then); });
+    const std::shared_ptr<InTransaction> in = InTransaction::Of(*statement.caller);
+    const absl::Status status = in != nullptr ? in->transaction->NoteOpened(name, opened) : opened.status();
+    if (!status.ok() && !IsNoSuchCollection(status)) co_return status;
+    known_[reading->collection].collection = opened.value_or(nullptr);
+  }
+  const Known& known = known_[reading->collection];
+  if (known.collection == nullptr) co_return absl::OkStatus();
+  if (known.collection->is_view()) {
+    co_return rpc::WithReason(
         Unavailable("the view ", FullName(reading->collection), " has changed meanwhile; send the request again"),
         v1::ErrorDetail::COLLECTION_REPLACED);
-  } else if (statement.collection != nullptr) {
-    absl::StatusOr<Query> query = QueryOf(statement, *reading);
-    status = query.status();
-    if (status.ok()) {
-      const Place start = reading->sorted ? Place{"", reading->sorted->skip, reading->sorted->limit} : Place();
-      const auto note = [examined = examined_](const v1::SearchWork& work) {
-        *examined += work.keys() + work.documents();
-      };
-      reading->search = std::make_shared<Search>(std::move(statement), *std::move(query), start, context_.deadline,
-                                                 context_.moment, note);
-      return NextPage(reading);
-    }
   }
-  reading->end = status;
-}
-
-void PipelineReads::Open(const std::shared_ptr<Reading>& reading) {
-  const std::string name = FullName(reading->collection);
-  const auto opened = [this, reading, name](const absl::StatusOr<std::shared_ptr<const OpenCollection>>& collection) {
-    const frames::Call* const caller = context_.statement.caller;
-    const std::shared_ptr<InTransaction> in = caller != nullptr ? InTransaction::Of(*caller) : nullptr;
-    const absl::Status status = in != nullptr ? in->transaction->NoteOpened(name, collection) : collection.status();
-    if (!status.ok() && !IsNoSuchCollection(status)) {
-      reading->end = status;
-      return;
-    }
-    known_.try_emplace(reading->collection, Known{.collection = collection.value_or(nullptr)});
-    Request(reading);
-  };
-  context_.statement.environment->catalog->OpenFor(context_.statement.caller, name, context_.deadline(),
-                                                   context_.strand->Await(opened));
+  statement.collection = known.collection;
+  statement.follows_collection = known.has_answered;
+  TERRANE_CO_ASSIGN_OR_RETURN(Query query, QueryOf(statement, *reading));
+  const Place start = reading->sorted ? Place{"", reading->sorted->skip, reading->sorted->limit} : Place();
+  const auto note = [examined = examined_](const v1::SearchWork& work) { *examined += work.keys() + work.documents(); };
+  reading->search =
+      std::make_unique<Search>(std::move(statement), std::move(query), start, context_.deadline, context_.moment, note);
+  co_return absl::OkStatus();
 }
 
 // Hints and explain are about the pipeline's own collection.
@@ -298,45 +313,17 @@ Room PipelineReads::RoomOfPage(Reading* reading) const {
           static_cast<size_t>(pace_->bytes.Next(reading->bytes))};
 }
 
-void PipelineReads::NextPage(const std::shared_ptr<Reading>& reading) {
-  const auto take = [this, reading, search = reading->search,
-                     quick_bytes = quick_bytes_](absl::StatusOr<WalkPage> answer) {
-    if (answer.ok() && answer->no_order) answer = query::NoOrder();
-    // No other page could be read at its time.
-    if (answer.ok() && !answer->is_last && !answer->is_full && context_.moment != nullptr) {
-      if (const Moment::State moment = context_.moment->state();
-          moment.time == 0 && moment.changes == 0 && !moment.is_over)
-        answer = MomentPassed();
-    }
-    const int64_t bytes = answer.ok() && quick_bytes > 0 ? InputBytesOf(answer->documents) : quick_bytes;
-    Strand::Task task = [this, reading, bytes, page = std::make_shared<absl::StatusOr<WalkPage>>(std::move(answer))] {
-      quick_bytes_ = std::max<int64_t>(0, quick_bytes_ - bytes);
-      if (!page->ok()) return Ended(reading, page->status());
-      if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
-      reading->page = std::move((*page)->documents);
-      reading->documents += std::ssize(reading->page);
-      reading->bytes += static_cast<int64_t>(reading->page.bytes());
-      reading->next = 0;
-      reading->is_requested = false;
-      if ((*page)->is_last) reading->end = absl::OkStatus();
-    };
-    context_.strand->Arrive(std::move(task), bytes < quick_bytes);
-  };
-  context_.strand->Expect();
-  WhenEnded(reading->search->Next(RoomOfPage(reading.get())), take);
+void PipelineReads::Take(Reading* reading, WalkPage page) {
+  if (const auto known = known_.find(reading->collection); known != known_.end()) known->second.has_answered = true;
+  reading->page = std::move(page.documents);
+  reading->documents += std::ssize(reading->page);
+  reading->bytes += static_cast<int64_t>(reading->page.bytes());
+  reading->next = 0;
+  reading->is_requested = false;
+  if (page.is_last) reading->end = absl::OkStatus();
 }
 
-void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status) {
-  if (IsMomentPassed(status)) {
-    must_begin_again_ = may_begin_again_;
-    return context_.moment->Advance(context_.strand->Await([this, reading](bool) {
-      if (must_begin_again_) return;
-      if (!pace_ || pace_->documents.left == pace_->documents.whole) return Request(reading);
-      // The results so far are of the earlier moment, so they end the batch.
-      pace_->documents.left = 0;
-      wanted_.push_back(reading);
-    }));
-  }
+bool PipelineReads::Failed(Reading* reading, const absl::Status& status) {
   reading->search.reset();
   const bool is_own = IsOfStatement(reading->collection);
   const auto known = known_.find(reading->collection);
@@ -348,18 +335,19 @@ void PipelineReads::Ended(const std::shared_ptr<Reading>& reading, const absl::S
     // The plan rests on the options of the statement's collection, so the whole statement begins again.
     if (has_lost_name && is_own && !has_answered) {
       reading->end = status;
-      return;
+      return false;
     }
     if (!has_lost_name || !has_answered) known_.erase(reading->collection);
-    return Request(reading);
+    return true;
   }
   if (!is_own && IsNoSuchCollection(status) && !has_answered && !std::exchange(reading->is_reopened, true)) {
     // The routes were old. They are newer now.
     known_.erase(reading->collection);
-    return Request(reading);
+    return true;
   }
   const bool may_begin_again = is_own && !(writes_ && has_answered);
   reading->end = may_begin_again ? status : UnlessGone(status, FullName(reading->collection));
+  return false;
 }
 
 }  // namespace terrane::proxy

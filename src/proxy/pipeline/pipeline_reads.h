@@ -14,7 +14,7 @@
 
 namespace terrane::proxy {
 
-// Use it on the strand only. It must live until the strand is no longer waiting.
+// One caller at a time. It must live until its task has ended.
 class PipelineReads final : public query::FlowHost {
  public:
   // `whole` includes its $out or $merge. `is_light`: as query::IsLight. `context` must outlive this object.
@@ -41,9 +41,9 @@ class PipelineReads final : public query::FlowHost {
   bool IsBatchFull() const;
   // Call it before each series of pulls.
   void BeginTurn();
-  // Call it after kWaiting, when more results are wanted. Requests the pages for which the flow waits, and sees to the
-  // next step.
-  void Continue();
+  // Call it after kWaiting, when more results are wanted. Reads the pages for which the flow waits, side by side. Ends on the
+  // executor, unless the flow has little to do.
+  Task<> Continue();
   // Results have left. From now on, a read whose moment has passed continues at a later one.
   void KeepResults() { may_begin_again_ = false; }
   // Before that, such a read stops, and the pipeline must begin again.
@@ -60,13 +60,13 @@ class PipelineReads final : public query::FlowHost {
   // Whether a name of Read means the collection that the request has named, and not the source of a view.
   bool IsOfStatement(const std::string& collection) const { return collection.empty() && source_.empty(); }
   std::string FullName(const std::string& collection) const;
-  void Request(const std::shared_ptr<Reading>& reading);
-  void Open(const std::shared_ptr<Reading>& reading);
+  Task<> Begin(Reading* reading);
   v1::SearchOptions OptionsFor(const std::string& collection) const;
   absl::StatusOr<Query> QueryOf(const StatementContext& statement, const Reading& reading) const;
   Room RoomOfPage(Reading* reading) const;
-  void NextPage(const std::shared_ptr<Reading>& reading);
-  void Ended(const std::shared_ptr<Reading>& reading, const absl::Status& status);
+  void Take(Reading* reading, WalkPage page);
+  // Returns whether the read must begin again.
+  bool Failed(Reading* reading, const absl::Status& status);
 
   const PipelineContext& context_;
   const bool writes_;

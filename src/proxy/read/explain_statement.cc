@@ -27,47 +27,34 @@ void AddPage(const v1::SearchPlan& page, v1::SearchPlan* plan) {
   plan->set_matches(matches);
 }
 
-// Counts the results of a statement, and answers with its plans.
-class ExplainingStream final : public FindStream {
- public:
-  ExplainingStream(const StatementContext& context, v1::ExplainResponse* response, frames::Done done)
-      : call_(*context.caller), plans_(context.plans), response_(*response), done_(std::move(done)) {}
-  const frames::Call& call() const override { return call_; }
-  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
-    results_ += std::ssize(page.documents);
-    then(true);
-  }
-  void WriteAndFinish(FoundPage page, absl::Status status) override {
-    response_ = plans_->Take();
-    response_.set_matches(results_ + std::ssize(page.documents));
-    done_(std::move(status));
-  }
-  void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
+struct CountingStream final : FindStream {
+  void Write(FoundPage page) override { results += std::ssize(page.documents); }
 
- private:
-  const frames::Call& call_;
-  const std::shared_ptr<PlanCollector> plans_;
-  v1::ExplainResponse& response_;
-  const frames::Done done_;
-  int64_t results_ = 0;
+  int64_t results = 0;
 };
 
-void ExplainStatement(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,
-                      frames::Done done) {
+// Runs the statement, and answers with its plans.
+template <typename Statement>
+Task<> ExplainStatement(StatementContext context, const v1::ExplainRequest& request, const Statement& asked,
+                        v1::ExplainResponse* response) {
   context.plans = std::make_shared<PlanCollector>();
-  const auto stream = std::make_shared<ExplainingStream>(context, response, std::move(done));
-  const auto explained = [&request](auto statement) {
-    statement.set_collection(request.collection());  // the rights were checked for this one
-    *statement.mutable_read() = request.read();
-    statement.mutable_search()->set_explain(true);
-    return statement;
-  };
-  request.has_find() ? RunFind(context, explained(request.find()), stream)
-                     : RunAggregate(context, explained(request.aggregate()), stream);
+  Statement statement = asked;
+  statement.set_collection(request.collection());  // the rights were checked for this one
+  *statement.mutable_read() = request.read();
+  statement.mutable_search()->set_explain(true);
+  CountingStream stream;
+  if constexpr (std::is_same_v<Statement, v1::FindRequest>) {
+    TERRANE_CO_RETURN_IF_ERROR(co_await RunFind(context, statement, &stream));
+  } else {
+    TERRANE_CO_RETURN_IF_ERROR(co_await RunAggregate(context, statement, &stream));
+  }
+  *response = context.plans->Take();
+  response->set_matches(stream.results);
+  co_return absl::OkStatus();
 }
 
 // Visits the pieces one after the other. `request` lacks route, range and resume.
-Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, FilterPlan keys,
+Task<> ExplainChunks(const StatementContext& context, const v1::ShardExplainRequest& request, FilterPlan& keys,
                      v1::ExplainResponse* response) {
   const std::optional<NamedValue> value =
       request.hint().empty() ? ValueToLookUp(context, keys, v1::SearchOptions::default_instance(), request.read())
@@ -113,32 +100,27 @@ Task<> ExplainChunks(StatementContext context, v1::ShardExplainRequest request, 
 
 }  // namespace
 
-void RunExplain(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response,
-                std::function<void(absl::Status)> done) {
-  if (request.has_find() || request.has_aggregate())
-    return ExplainStatement(std::move(context), request, response, std::move(done));
+Task<> RunExplain(StatementContext context, const v1::ExplainRequest& request, v1::ExplainResponse* response) {
+  response->Clear();  // if it runs again
+  if (request.has_find()) co_return co_await ExplainStatement(context, request, request.find(), response);
+  if (request.has_aggregate()) co_return co_await ExplainStatement(context, request, request.aggregate(), response);
   if (context.collection->is_view()) {
-    return done(
-        rpc::WithReason(FailedPrecondition(request.collection(), " is a view; explain the search in its source"),
-                        v1::ErrorDetail::IS_A_VIEW));
+    co_return rpc::WithReason(FailedPrecondition(request.collection(), " is a view; explain the search in its source"),
+                              v1::ErrorDetail::IS_A_VIEW);
   }
-  if (absl::Status bad = CheckRead(request.read()); !bad.ok()) return done(bad);
-  auto filter = VisibleFilter(context, request.format(), request.filter());
-  if (!filter.ok()) return done(filter.status());
-  auto sort = ToBson(request.format(), request.sort(), "sort", v1::ErrorDetail::BAD_FILTER);
-  if (!sort.ok()) return done(sort.status());
-  const auto plan = PlanFilter(context.collection->pattern, *filter, context.NowMs());
-  if (!plan.ok()) return done(plan.status());
+  TERRANE_CO_RETURN_IF_ERROR(CheckRead(request.read()));
+  v1::ShardExplainRequest page;
+  TERRANE_CO_ASSIGN_OR_RETURN(*page.mutable_filter(), VisibleFilter(context, request.format(), request.filter()));
+  TERRANE_CO_ASSIGN_OR_RETURN(*page.mutable_sort(),
+                              ToBson(request.format(), request.sort(), "sort", v1::ErrorDetail::BAD_FILTER));
+  TERRANE_CO_ASSIGN_OR_RETURN(FilterPlan keys, PlanFilter(context.collection->pattern, page.filter(), context.NowMs()));
   const auto map = context.environment->calls->table->Get();
   if (const auto* routes = map->FindCollection(context.collection->id))
     response->set_chunks(static_cast<int64_t>(routes->chunks.size()));
-  v1::ShardExplainRequest page;
-  page.set_filter(*std::move(filter));
-  page.set_sort(*std::move(sort));
   page.set_hint(request.hint());
   *page.mutable_read() = request.read();
-  page.set_now_ms(plan->now_ms);
-  WhenEnded(ExplainChunks(std::move(context), std::move(page), *plan, response), std::move(done));
+  page.set_now_ms(keys.now_ms);
+  co_return co_await ExplainChunks(context, page, keys, response);
 }
 
 }  // namespace terrane::proxy

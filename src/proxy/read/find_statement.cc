@@ -7,7 +7,6 @@
 #include "document/value.h"
 #include "proxy/read/collected_stream.h"
 #include "proxy/read/page_deadline.h"
-#include "proxy/read/page_window.h"
 #include "proxy/read/query_plan.h"
 #include "proxy/read/read_statements.h"
 #include "proxy/read/resume_token.h"
@@ -15,7 +14,6 @@
 namespace terrane::proxy {
 namespace {
 
-constexpr int kPagesInFlight = 2;
 // A stream collects smaller pages, so that a read of several shards can still begin again.
 constexpr size_t kBytesOfStreamPage = size_t{512} << 10;
 
@@ -107,8 +105,8 @@ Task<absl::StatusOr<FoundBatch>> ServeCursor(Search& search, const v1::FindReque
     const bool reads_ahead = !is_first && batch.bytes >= demand.reads_ahead_from && !search.is_busy() &&
                              !demand.reads_anew && demand.memory->used() < demand.memory->limit() / 4;
     memory.Force(search.bytes_ahead());
-    for (PackedStrings& page : batch.pages) stream.WriteThen({std::move(page)}, [](bool) {});
-    stream.EndBatch();
+    for (PackedStrings& page : batch.pages) stream.Write({std::move(page)});
+    const Task<absl::StatusOr<Demand>> asked = stream.NextDemand();
     const Place start = search.place();
     std::optional<FoundBatch> ahead;
     if (reads_ahead) {
@@ -117,14 +115,12 @@ Task<absl::StatusOr<FoundBatch>> ServeCursor(Search& search, const v1::FindReque
       if (!ahead) search.Rewind(start);
       memory.Force(search.bytes_ahead() + static_cast<int64_t>(ahead ? ahead->bytes : 0));
     }
-    const std::optional<Demand> next =
-        co_await Callback<std::optional<Demand>>([&](auto then) { stream.WhenWanted(then); });
-    if (!next) co_return absl::CancelledError("the client has gone");
-    if (ahead && next->room != demand.room) {
+    TERRANE_CO_ASSIGN_OR_RETURN(const Demand next, co_await asked);
+    if (ahead && next.room != demand.room) {
       ahead.reset();
       search.Rewind(start);
     }
-    demand = *next;
+    demand = next;
     TERRANE_CO_ASSIGN_OR_RETURN(batch, co_await ReadNextBatch(search, demand, std::move(ahead), start));
     TERRANE_CO_RETURN_IF_ERROR(CheckName(search.context(), request.collection()));
   }
@@ -136,21 +132,15 @@ FoundPage PageOf(FoundBatch* batch, const Search& search, v1::DocumentFormat for
           batch->is_named ? "" : search.place().token};
 }
 
-// The next page is read while one is being sent.
 Task<absl::StatusOr<FoundBatch>> ServeStream(Search& search, v1::DocumentFormat format, FindStream& stream) {
-  std::shared_ptr<PageWindow> window;
   while (true) {
     // For a slow client, shards would have to keep ever more old versions.
     if (search.moment() != nullptr && search.query().is_sorted && search.moment()->state().age > kSignOfLife)
       search.moment()->Renew();
     TERRANE_CO_ASSIGN_OR_RETURN(FoundBatch batch, co_await ReadBatch(search, nullptr, /*shows_life=*/true));
     if (batch.is_last) co_return batch;
-    if (window == nullptr) window = std::make_shared<PageWindow>(kPagesInFlight);
-    const auto write = [&](std::function<void(bool)> written) {
-      stream.WriteThen(PageOf(&batch, search, format), std::move(written));
-    };
-    const bool goes_on = co_await Callback<bool>([&](auto then) { window->Write(write, then); });
-    if (!goes_on) co_return absl::CancelledError("the client has gone");
+    stream.Write(PageOf(&batch, search, format));
+    TERRANE_CO_RETURN_IF_ERROR(co_await stream.AwaitRoom());
     TERRANE_CO_RETURN_IF_ERROR(batch.error);
   }
 }
@@ -158,26 +148,9 @@ Task<absl::StatusOr<FoundBatch>> ServeStream(Search& search, v1::DocumentFormat 
 // The first result of the query as a pipeline. Empty: there is none.
 Task<absl::StatusOr<std::string>> FirstOfPipeline(const StatementContext& context, const v1::AggregateRequest& request,
                                                   v1::DocumentFormat format) {
-  std::string first;
-  const auto run = [&](auto then) {
-    const auto take = [&first, then](const absl::Status& status, FoundPage& all) {
-      if (!all.documents.empty()) first = all.documents[0];
-      then(status);
-    };
-    RunSort(context, request, format, std::make_shared<CollectedStream>(context.caller, take));
-  };
-  TERRANE_CO_RETURN_IF_ERROR(co_await Callback(run));
-  co_return first;
-}
-
-// A client's time may be ahead of this proxy's, but must not pull the shards far along.
-Task<> AwaitTime(const StatementContext& context, uint64_t time) {
-  while (context.environment->hybrid != nullptr) {
-    const std::chrono::milliseconds wait = context.environment->hybrid->ObserveClient(time);
-    if (wait.count() == 0) break;
-    co_await Callback<bool>([&](auto then) { context.environment->calls->timer->After(wait, [then] { then(true); }); });
-  }
-  co_return absl::OkStatus();
+  CollectedStream results;
+  TERRANE_CO_RETURN_IF_ERROR(co_await RunAggregate(context, request, &results, format));
+  co_return std::string(results.all.documents.empty() ? "" : results.all.documents[0]);
 }
 
 // A read of one named document needs no moment.
@@ -192,7 +165,9 @@ Task<> Prepare(StatementContext* context, const Request& request, Query* query, 
   co_return absl::OkStatus();
 }
 
-Task<> Find(StatementContext context, const v1::FindRequest request, const std::shared_ptr<FindStream> stream) {
+}  // namespace
+
+Task<> RunFind(StatementContext context, const v1::FindRequest& request, FindStream* stream) {
   if (request.limit() < 0) co_return InvalidArgument("limit is ", request.limit(), "; it cannot be negative");
   if (request.skip() < 0) co_return InvalidArgument("skip is ", request.skip(), "; it cannot be negative");
   if (request.ordered() && !request.sort().empty())
@@ -202,7 +177,7 @@ Task<> Find(StatementContext context, const v1::FindRequest request, const std::
   TERRANE_CO_RETURN_IF_ERROR(co_await Prepare(&context, request, &query, &moment));
   // A token lies after the skipped documents.
   const Place start{request.resume_token(), request.resume_token().empty() ? request.skip() : 0, request.limit()};
-  Search search(context, std::move(query), start, PageDeadline(context, stream->call()), std::move(moment));
+  Search search(context, std::move(query), start, PageDeadline(context), std::move(moment));
   absl::StatusOr<FoundBatch> last = FoundBatch{.needs_pipeline = true};
   if (!NeedsPipeline(context, search.query())) {
     const std::optional<Demand> demand = stream->FirstDemand();
@@ -212,22 +187,13 @@ Task<> Find(StatementContext context, const v1::FindRequest request, const std::
   }
   if (!last.ok()) co_return last.status();
   if (last->needs_pipeline) {
-    RunSort(context, AsPipeline(request.collection(), search.query(), start), request.format(), stream);
-  } else if (last->pages.empty() && (last->is_named || !search.query().is_sorted)) {
-    stream->Finish(absl::OkStatus());
-  } else {
-    for (size_t i = 1; i < last->pages.size(); ++i) stream->WriteThen({std::move(last->pages[i - 1])}, [](bool) {});
-    stream->WriteAndFinish(PageOf(&*last, search, request.format()), absl::OkStatus());
+    const v1::AggregateRequest pipeline = AsPipeline(request.collection(), search.query(), start);
+    co_return co_await RunAggregate(context, pipeline, stream, request.format());
   }
+  for (size_t i = 1; i < last->pages.size(); ++i) stream->Write({std::move(last->pages[i - 1])});
+  if (!last->pages.empty() || (search.query().is_sorted && !last->is_named))
+    stream->Write(PageOf(&*last, search, request.format()));
   co_return absl::OkStatus();
-}
-
-}  // namespace
-
-void RunFind(StatementContext context, const v1::FindRequest& request, const std::shared_ptr<FindStream>& stream) {
-  WhenEnded(Find(std::move(context), request, stream), [stream](absl::Status status) {
-    if (!status.ok()) stream->Finish(std::move(status));
-  });
 }
 
 Task<> RunFindOne(StatementContext context, const v1::FindOneRequest& request, v1::FindOneResponse* response) {
@@ -237,7 +203,7 @@ Task<> RunFindOne(StatementContext context, const v1::FindOneRequest& request, v
   const Place start{.token = request.resume_token(), .limit = 1};
   const bool in_steps = request.in_steps() && !query.is_sorted;
   std::function<MonotonicTime()> deadline = [at = context.deadline] { return at; };
-  if (query.is_sorted && context.caller != nullptr) deadline = PageDeadline(context, *context.caller);
+  if (query.is_sorted) deadline = PageDeadline(context);
   Search search(std::move(context), std::move(query), start, std::move(deadline), std::move(moment));
   FoundBatch batch{.needs_pipeline = true};
   if (!NeedsPipeline(search.context(), search.query())) {

@@ -1,13 +1,12 @@
 // The way of results from a statement to its client.
 #pragma once
 
-#include <functional>
 #include <optional>
 #include <string>
 
 #include "common/base/packed_strings.h"
 #include "common/runtime/budget.h"
-#include "net/frames/call.h"
+#include "common/runtime/task.h"
 #include "proxy/route/walk_page.h"
 #include "terrane/v1/documents.pb.h"
 
@@ -35,24 +34,19 @@ struct Demand {
   size_t reads_ahead_from = size_t{1} << 20;  // after a batch of so many bytes, the next one is read early
 };
 
-// Where the pages of a Find go. Thread-safe; never blocks. Must be finished, even after a cancellation. Only the first
-// end counts.
+// Where the pages of a find or a pipeline go. Never blocks. The tasks fail when the client has gone.
 class FindStream {
  public:
   virtual ~FindStream() = default;
-  virtual const frames::Call& call() const = 0;
-  // Calls then(true) when the page is on its way to the client, or then(false) when it will not be sent.
-  virtual void WriteThen(FoundPage page, std::function<void(bool)> then) = 0;
-  // Sends the last page and ends the stream. If the status is not OK, the page is not sent.
-  virtual void WriteAndFinish(FoundPage page, absl::Status status) = 0;
-  virtual void Finish(absl::Status status) = 0;
+  // The client may get the page only with the next wait of the statement, or with its end.
+  virtual void Write(FoundPage page) = 0;
+  // Ends when the stream wants another page.
+  virtual Task<> AwaitRoom() { co_return absl::OkStatus(); }
 
   // A cursor takes batches. nullopt: this is a stream, which takes pages as fast as they come.
   virtual std::optional<Demand> FirstDemand() { return std::nullopt; }
-  // The pages so far complete a batch.
-  virtual void EndBatch() {}
-  // Calls `then` when the client asks for the next batch, or with nullopt if it never will.
-  virtual void WhenWanted(std::function<void(std::optional<Demand>)> then) { then(std::nullopt); }
+  // The pages so far complete a batch. Ends when the client asks for the next one.
+  virtual Task<absl::StatusOr<Demand>> NextDemand() { co_return Internal("a stream has no batches"); }
 };
 
 }  // namespace terrane::proxy

@@ -4,7 +4,6 @@
 #include <chrono>
 #include <functional>
 
-#include "net/frames/call.h"
 #include "net/rpc/longest_wait.h"
 #include "proxy/statement.h"
 
@@ -12,10 +11,11 @@ namespace terrane::proxy {
 
 // Returns the deadline for the next page. If the client gave a deadline, it is the one for all pages. Otherwise each page
 // has the time that the client waits for it, or the default.
-inline std::function<MonotonicTime()> PageDeadline(const StatementContext& context, const frames::Call& call) {
-  if (call.deadline()) return [deadline = context.deadline] { return deadline; };
+inline std::function<MonotonicTime()> PageDeadline(const StatementContext& context) {
+  if (context.caller == nullptr || context.caller->deadline())
+    return [deadline = context.deadline] { return deadline; };
   std::chrono::nanoseconds step = context.environment->default_deadline;
-  if (const auto said = call.StepTimeout()) {
+  if (const auto said = context.caller->StepTimeout()) {
     const std::chrono::milliseconds timeout = rpc::BoundedWait(*said);
     step = timeout - rpc::AnswerTime(timeout);
   }

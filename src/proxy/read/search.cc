@@ -28,6 +28,15 @@ std::shared_ptr<Moment> MomentFor(const StatementContext& context, const v1::Rea
   return std::make_shared<Moment>(context.environment->hybrid, calls.clock, calls.timer);
 }
 
+Task<> AwaitTime(const StatementContext& context, uint64_t time) {
+  while (context.environment->hybrid != nullptr) {
+    const std::chrono::milliseconds wait = context.environment->hybrid->ObserveClient(time);
+    if (wait.count() == 0) break;
+    co_await Callback<bool>([&](auto then) { context.environment->calls->timer->After(wait, [then] { then(true); }); });
+  }
+  co_return absl::OkStatus();
+}
+
 Task<absl::StatusOr<WalkPage>> Search::Next(Room room) {
   if (walk_ != nullptr && moment_ != nullptr) TERRANE_CO_RETURN_IF_ERROR(co_await KeepUpWithMoment());
   for (Lookup lookup;;) {

@@ -42,6 +42,8 @@ struct Place {
 
 // Null: the read has a snapshot, or leaders do not answer it.
 std::shared_ptr<Moment> MomentFor(const StatementContext& context, const v1::ReadOptions& read);
+// A client's time may be ahead of this proxy's, but must not pull the shards far along.
+Task<> AwaitTime(const StatementContext& context, uint64_t time);
 
 // One caller at a time. It must live until its tasks have ended.
 class Search {

@@ -1,6 +1,7 @@
 #include "proxy/server/document_service.h"
 
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "common/base/status.h"
@@ -19,20 +20,36 @@ v1::FindResponse Unpacked(FoundPage page) {
   return response;
 }
 
+// The statement reads its next page while one is being sent. The last page goes with the end of the stream.
 class GrpcFindStream final : public FindStream {
  public:
-  explicit GrpcFindStream(std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream) : stream_(std::move(stream)) {}
-  const frames::Call& call() const override { return stream_->call(); }
-  void WriteThen(FoundPage page, std::function<void(bool)> then) override {
-    stream_->WriteThen(Unpacked(std::move(page)), std::move(then));
+  explicit GrpcFindStream(rpc::ServerStream<v1::FindResponse>* stream) : stream_(*stream) {}
+  void Write(FoundPage page) override { unsent_ = std::move(page); }
+  Task<> AwaitRoom() override {
+    Task<bool> next = Send();
+    bool is_wanted = true;
+    if (sending_) is_wanted = co_await *sending_;
+    sending_.emplace(std::move(next));
+    co_return is_wanted ? absl::OkStatus() : absl::CancelledError("the client has gone");
   }
-  void WriteAndFinish(FoundPage page, absl::Status status) override {
-    stream_->WriteAndFinish(Unpacked(std::move(page)), std::move(status));
+  // Keeps `stream` until its last page is sent.
+  template <typename Handle>
+  static Detached Serve(std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream, Handle handle) {
+    GrpcFindStream pages(stream.get());
+    const absl::Status status = co_await Callback([&](auto then) { handle(stream->call(), &pages, then); });
+    pages.unsent_ ? stream->WriteAndFinish(Unpacked(*std::move(pages.unsent_)), status) : stream->Finish(status);
+    if (pages.sending_) co_await *pages.sending_;
   }
-  void Finish(absl::Status status) override { stream_->Finish(std::move(status)); }
 
  private:
-  const std::shared_ptr<rpc::ServerStream<v1::FindResponse>> stream_;
+  Task<bool> Send() {
+    co_return co_await Callback<bool>(
+        [&](auto then) { stream_.WriteThen(Unpacked(*std::exchange(unsent_, std::nullopt)), then); });
+  }
+
+  rpc::ServerStream<v1::FindResponse>& stream_;
+  std::optional<FoundPage> unsent_;
+  std::optional<Task<bool>> sending_;
 };
 
 class DocumentService final : public v1::Documents::CallbackService {
@@ -41,9 +58,7 @@ class DocumentService final : public v1::Documents::CallbackService {
 
   grpc::ServerWriteReactor<v1::FindResponse>* Find(grpc::CallbackServerContext* context,
                                                    const v1::FindRequest* request) override {
-    return rpc::RunStream<v1::FindResponse>(context, nullptr, [this, request](auto stream) {
-      handlers_.Find(request, std::make_shared<GrpcFindStream>(std::move(stream)));
-    });
+    return Stream<&DocumentHandlers::Find>(context, request);
   }
 
   grpc::ServerWriteReactor<v1::FindResponse>* FindSorted(grpc::CallbackServerContext* context,
@@ -52,9 +67,7 @@ class DocumentService final : public v1::Documents::CallbackService {
   }
   grpc::ServerWriteReactor<v1::FindResponse>* Aggregate(grpc::CallbackServerContext* context,
                                                         const v1::AggregateRequest* request) override {
-    return rpc::RunStream<v1::FindResponse>(context, nullptr, [this, request](auto stream) {
-      handlers_.Aggregate(request, std::make_shared<GrpcFindStream>(std::move(stream)));
-    });
+    return Stream<&DocumentHandlers::Aggregate>(context, request);
   }
   grpc::ServerUnaryReactor* Explain(grpc::CallbackServerContext* context, const v1::ExplainRequest* request,
                                     v1::ExplainResponse* response) override {
@@ -107,6 +120,14 @@ class DocumentService final : public v1::Documents::CallbackService {
   }
 
  private:
+  template <auto kHandler, typename Request>
+  grpc::ServerWriteReactor<v1::FindResponse>* Stream(grpc::CallbackServerContext* context, const Request* request) {
+    return rpc::RunStream<v1::FindResponse>(context, nullptr, [this, request](auto stream) {
+      GrpcFindStream::Serve(std::move(stream), [this, request](const rpc::Call& call, FindStream* to, rpc::Done done) {
+        (handlers_.*kHandler)(call, request, to, std::move(done));
+      });
+    });
+  }
   template <auto kHandler, typename Request, typename Response>
   grpc::ServerUnaryReactor* Run(grpc::CallbackServerContext* context, const Request* request, Response* response) {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call& call, rpc::Done done) {

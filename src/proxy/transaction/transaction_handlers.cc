@@ -3,58 +3,33 @@
 #include "net/rpc/part_status.h"
 #include "net/rpc/scram.h"
 #include "proxy/document_handlers.h"
+#include "proxy/read/collected_stream.h"
 #include "proxy/statement.h"
 #include "terrane/v1/transactions.stubs.h"
 
 namespace terrane::proxy {
 namespace {
 
-// Takes all pages of a stream for one answer.
-class AllPages final : public FindStream {
- public:
-  AllPages(const frames::Call& call, const Clock* clock, v1::FindResponse* response, frames::Done done)
-      : call_(call.deadline(), std::nullopt, clock), caller_(call), response_(*response), done_(std::move(done)) {
-    call_.Attach(call.attachment());
-    call_.SetId(call.id());
-    call_.SetUserRoles(call.user_roles());
-  }
-
-  const frames::Call& call() const override { return call_; }
-  void WriteThen(FoundPage page, std::function<void(bool)> then) override { then(Take(&page)); }
-  void WriteAndFinish(FoundPage page, absl::Status status) override {
-    if (status.ok()) Take(&page);
-    Finish(std::move(status));
-  }
-  void Finish(absl::Status status) override {
-    if (finished_.exchange(true)) return;
-    if (too_large_)
-      status = absl::ResourceExhaustedError(
-          "the results of a statement have more than 16 MiB; read them in parts, with a limit");
-    caller_.AddWork(call_.TakeWork());
-    done_(std::move(status));
-  }
-
- private:
-  bool Take(FoundPage* page) {
-    if (finished_ || too_large_) return false;
-    for (const std::string_view document : page->documents) {
-      bytes_ += document.size();
-      too_large_ = bytes_ > (size_t{16} << 20) && !response_.documents().empty();
-      if (too_large_) return false;
-      response_.add_documents(document.data(), document.size());
+// Takes all pages of a find or a pipeline for one answer.
+template <typename Request>
+Task<> ReadAllPages(DocumentHandlers documents, const frames::Call& call, const Request& request,
+                    v1::FindResponse* response) {
+  CollectedStream pages(size_t{16} << 20);
+  const absl::Status status = co_await Callback([&](auto then) {
+    if constexpr (std::is_same_v<Request, v1::FindRequest>) {
+      documents.Find(call, &request, &pages, then);
+    } else {
+      documents.Aggregate(call, &request, &pages, then);
     }
-    if (!page->resume_token.empty()) response_.set_resume_token(page->resume_token);
-    return true;
-  }
-
-  const frames::Call call_;  // its own, because a statement may use it after the answer
-  const frames::Call& caller_;
-  v1::FindResponse& response_;
-  const frames::Done done_;
-  size_t bytes_ = 0;
-  bool too_large_ = false;
-  std::atomic<bool> finished_ = false;  // a statement may finish its stream twice
-};
+  });
+  if (pages.is_full())
+    co_return absl::ResourceExhaustedError(
+        "the results of a statement have more than 16 MiB; read them in parts, with a limit");
+  TERRANE_CO_RETURN_IF_ERROR(status);
+  for (const std::string_view document : pages.all.documents) response->add_documents(document.data(), document.size());
+  response->set_resume_token(std::move(pages.all.resume_token));
+  co_return absl::OkStatus();
+}
 
 // A bulk answers after about a second and says where to continue. A statement must run all operations, or a commit would
 // store only a part.
@@ -85,11 +60,11 @@ void RunStatement(const StatementEnvironment* environment, const frames::Call& c
     case Request::kInsert:
       return documents.Insert(call, &in.insert(), out->mutable_insert(), std::move(done));
     case Request::kFind:
-      return documents.Find(&in.find(), std::make_shared<AllPages>(call, environment->calls->clock, out->mutable_find(),
-                                                                   std::move(done)));
+      WhenEnded(ReadAllPages(documents, call, in.find(), out->mutable_find()), std::move(done));
+      return;
     case Request::kAggregate:
-      return documents.Aggregate(&in.aggregate(), std::make_shared<AllPages>(call, environment->calls->clock,
-                                                                             out->mutable_find(), std::move(done)));
+      WhenEnded(ReadAllPages(documents, call, in.aggregate(), out->mutable_find()), std::move(done));
+      return;
     case Request::kFindOne:
       return documents.FindOne(call, &in.find_one(), out->mutable_find_one(), std::move(done));
     case Request::kUpdate:

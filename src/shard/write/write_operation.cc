@@ -167,16 +167,6 @@ Task<> WriteOperation::AfterAnsweredWrites(std::string_view except) {
   co_return co_await OnWorker();
 }
 
-bool WriteOperation::WorkerAwaiter::await_suspend(std::coroutine_handle<> waiting) {
-  if (executor->Post([waiting] { waiting.resume(); })) return true;
-  is_refused = true;
-  return false;
-}
-
-absl::Status WriteOperation::WorkerAwaiter::await_resume() const {
-  return is_refused ? Unavailable("the server is overloaded or stopping") : absl::OkStatus();
-}
-
 Task<> WriteOperation::Finished(absl::Status status) {
   co_return co_await Callback([&](auto then) {
     done_ = then;

@@ -11,6 +11,7 @@
 
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/runtime/on_executor.h"
 #include "common/runtime/task.h"
 #include "document/filter.h"
 #include "shard/core.h"
@@ -79,14 +80,7 @@ class WriteOperation : public std::enable_shared_from_this<WriteOperation> {
   // Only those that were answered early.
   Task<> AfterAnsweredWrites(std::string_view except);
   // Continues the coroutine on a worker.
-  struct WorkerAwaiter : std::suspend_always {
-    bool await_suspend(std::coroutine_handle<> waiting);
-    absl::Status await_resume() const;
-
-    Executor* executor;
-    bool is_refused;
-  };
-  WorkerAwaiter OnWorker() const { return {{}, core_.executor, false}; }
+  OnExecutor OnWorker() const { return OnExecutor(core_.executor); }
 
   // Releases the latches and answers. An answer without a log entry, such as "nothing matches" or "already exists", is
   // a read. It is sent only if this replica led when it read the data, which the lease or the other replicas confirm

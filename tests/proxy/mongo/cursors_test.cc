@@ -19,12 +19,15 @@ TEST(CursorsTest, LetsAStatementContinueOnlyWhenItsPageIsFetched) {
   CallCounter running{""};
   Results results(&memory, &running);
   std::optional<bool> continues;
-  results.WriteThen(PageOf(3), [&](bool wanted) { continues = wanted; });
   Batch batch{.most_documents = 2};
+  results.AskFirstFor(batch);
+  results.Write(PageOf(3));
+  results.Write(PageOf(1));
+  WhenEnded(results.AwaitRoom(), [&](const absl::Status& status) { continues = status.ok(); });
   EXPECT_EQ(*results.Fill(&batch), Results::Filled::kFull);
   EXPECT_EQ(continues, std::nullopt);
   EXPECT_GT(memory.used(), 0);
-  batch.most_documents = 3;
+  batch.most_documents = 4;
   EXPECT_EQ(*results.Fill(&batch), Results::Filled::kWaiting);
   EXPECT_EQ(continues, true);
   results.Finish(absl::OkStatus());
@@ -41,7 +44,8 @@ TEST(CursorsTest, EndsTheStatementOfACursorThatIsIdleForTenMinutes) {
   auto cursor = std::make_shared<Cursor>();
   cursor->collection = "t.c";
   cursor->results = std::make_shared<Results>(&memory, &running);
-  cursor->results->WriteThen(PageOf(3), [&](bool wanted) { continues = wanted; });
+  cursor->results->Write(PageOf(3));
+  WhenEnded(cursor->results->NextDemand(), [&](const auto& demand) { continues = demand.ok(); });
   const int64_t id = *cursors.Add(std::move(cursor), minutes(0));
   EXPECT_EQ(CodeOf(cursors.Borrow(id, "t.other").status()), Code::kUnauthorized);
   ASSERT_TRUE(cursors.Borrow(id, "t.c").ok());

@@ -28,7 +28,7 @@ namespace terrane::mongo {
 namespace {
 
 // Begins the statement of a cursor.
-using StartCursor = std::function<void(Results*, Cursor*)>;
+using StartCursor = std::function<void(Results*, frames::Done)>;
 
 Results& NewResults(const Command& command, Cursor* cursor) {
   Shared& shared = command.shared;
@@ -52,9 +52,9 @@ v1::AggregateRequest PipelineRequest(const Command& command, std::string_view pi
 }
 
 StartCursor StartPipeline(Command& command, v1::AggregateRequest request) {
-  return [&command, request = std::move(request)](Results* results, Cursor* cursor) {
+  return [&command, request = std::move(request)](Results* results, frames::Done done) {
     results->aggregate = request;
-    command.shared.proxy.documents->Aggregate(&results->aggregate, cursor->results);
+    command.shared.proxy.documents->Aggregate(results->call(), &results->aggregate, results, std::move(done));
   };
 }
 
@@ -119,7 +119,7 @@ Task FillFirstBatch(Command& command, const StartCursor& start, Cursor* cursor, 
     Results& results = NewResults(command, cursor);
     ShortenIfCrowded(command, batch);
     results.AskFirstFor(*batch);
-    start(&results, cursor);
+    start(&results, [kept = cursor->results](absl::Status status) { kept->Finish(std::move(status)); });
     const absl::Status status = co_await FillBatch(command, cursor, batch);
     if (!WasReplaced(command, status)) co_return status;
     cursor->results->Abandon(status);
@@ -181,9 +181,9 @@ Task AnswerWithFirstMatch(Command& command, const v1::FindRequest& find) {
 }
 
 Task AnswerWithMatches(Command& command, const v1::FindRequest& find, const CursorOptions& options) {
-  const StartCursor start = [&](Results* results, Cursor* cursor) {
+  const StartCursor start = [&](Results* results, frames::Done done) {
     results->find = find;
-    command.shared.proxy.documents->Find(&results->find, cursor->results);
+    command.shared.proxy.documents->Find(results->call(), &results->find, results, std::move(done));
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }
@@ -325,10 +325,11 @@ Task AnswerWithPipelineOver(Command& command, Documents& documents, std::string_
 }
 
 Task AnswerWithDocuments(Command& command, Documents& documents, const CursorOptions& options) {
-  const StartCursor start = [&](Results* results, Cursor*) {
+  const StartCursor start = [&](Results* results, const frames::Done& done) {
     proxy::FoundPage page;
     for (const std::string& one : std::exchange(documents, {})) page.documents.Add(one);
-    results->WriteAndFinish(std::move(page), absl::OkStatus());
+    results->Write(std::move(page));
+    done(absl::OkStatus());
   };
   co_return co_await AnswerWithCursor(command, start, options);
 }

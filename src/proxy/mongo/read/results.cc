@@ -24,32 +24,56 @@ std::optional<proxy::Demand> Results::FirstDemand() {
   return demand_;
 }
 
-void Results::EndBatch() {
-  MutexLock lock(mutex_);
-  demand_.reset();
-  has_batch_ = true;
-  const frames::Done waiter = std::exchange(waiter_, nullptr);
-  lock.unlock();
-  if (waiter) waiter(absl::OkStatus());
+void Results::Write(proxy::FoundPage page) {
+  const MutexLock lock(mutex_);
+  if (!error_.ok() || page.documents.empty()) return;
+  bytes_ += static_cast<int64_t>(page.documents.bytes());
+  memory_.Force(bytes_);
+  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page.documents)), 0, page.begins_moment});
 }
 
-void Results::WhenWanted(Wanted then) {
-  MutexLock lock(mutex_);
-  if (error_.ok() && !demand_) {
-    wanted_ = std::move(then);
-    return;
-  }
-  const std::optional<proxy::Demand> demand = error_.ok() ? demand_ : std::nullopt;
-  lock.unlock();
-  then(demand);
+terrane::Task<> Results::AwaitRoom() {
+  co_return co_await Callback([&](frames::Done then) {
+    mutex_.lock();
+    statement_ = std::move(then);
+    WakeAndUnlock();
+  });
+}
+
+terrane::Task<absl::StatusOr<proxy::Demand>> Results::NextDemand() {
+  TERRANE_CO_RETURN_IF_ERROR(co_await Callback([&](frames::Done then) {
+    mutex_.lock();
+    demand_.reset();
+    has_batch_ = true;
+    statement_ = std::move(then);
+    WakeAndUnlock();
+  }));
+  const MutexLock lock(mutex_);
+  co_return *demand_;
+}
+
+void Results::Finish(absl::Status status) {
+  mutex_.lock();
+  error_.Update(std::move(status));
+  std::exchange(running_, nullptr)->End();
+  WakeAndUnlock();
+}
+
+void Results::WakeAndUnlock() {
+  const absl::Status error = error_;
+  const bool has_news = !pages_.empty() || has_batch_ || running_ == nullptr;
+  const bool has_room = pages_.size() < 2 || (bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4);
+  const frames::Done command = !error.ok() || has_news ? std::exchange(command_, nullptr) : nullptr;
+  const frames::Done statement = !error.ok() || (demand_ && has_room) ? std::exchange(statement_, nullptr) : nullptr;
+  mutex_.unlock();
+  if (command) command(absl::OkStatus());
+  if (statement) statement(error);
 }
 
 absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
   const auto full = [batch] { return static_cast<int64_t>(batch->documents.size()) >= batch->most_documents; };
-  std::vector<std::function<void(bool)>> taken;
-  MutexLock lock(mutex_);
-  if (!error_.ok()) return error_;
-  while (!pages_.empty() && !full()) {
+  mutex_.lock();
+  while (error_.ok() && !pages_.empty() && !full()) {
     Page& page = pages_.front();
     const std::string_view document = (*page.documents)[page.next];
     if (page.begins_moment && page.next == 0 && !batch->documents.empty() && batch->may_be_short) break;
@@ -62,84 +86,33 @@ absl::StatusOr<Results::Filled> Results::Fill(Batch* batch) {
     if (batch->pages.empty() || batch->pages.back() != page.documents) batch->pages.push_back(page.documents);
     if (++page.next < page.documents->size()) continue;
     bytes_ -= static_cast<int64_t>(page.documents->bytes());
-    if (page.taken) taken.push_back(std::move(page.taken));
     pages_.pop_front();
   }
   memory_.Force(bytes_);
-  for (Page& page : pages_) {
-    if (page.taken && WantsMore()) taken.push_back(std::exchange(page.taken, nullptr));
-  }
   // A full batch waits too, so that the client learns of the end without another request.
   const bool can_leave = std::exchange(has_batch_, false) || !pages_.empty() ||
                          (batch->is_streamed && full() && find.collection().empty());
   const Filled filled = can_leave ? Filled::kFull : running_ == nullptr ? Filled::kEnded : Filled::kWaiting;
   if (filled == Filled::kWaiting && !demand_) demand_ = DemandFor(*batch);
-  const std::optional<proxy::Demand> demand = demand_;
-  const Wanted wanted = demand ? std::exchange(wanted_, nullptr) : nullptr;
-  lock.unlock();
-  for (const auto& then : taken) then(true);
-  if (wanted) wanted(demand);
-  return filled;
+  const absl::Status error = error_;
+  WakeAndUnlock();
+  return error.ok() ? absl::StatusOr<Filled>(filled) : error;
 }
 
 void Results::WhenMore(frames::Done done) {
-  MutexLock lock(mutex_);
-  if (pages_.empty() && !has_batch_ && running_ != nullptr && error_.ok()) {
-    waiter_ = std::move(done);
-    return;
-  }
-  lock.unlock();
-  done(absl::OkStatus());
+  mutex_.lock();
+  command_ = std::move(done);
+  WakeAndUnlock();
 }
 
 void Results::Abandon(absl::Status why) {
-  MutexLock lock(mutex_);
+  mutex_.lock();
   error_.Update(std::move(why));
   call_.MarkCancelled();
   const std::deque<Page> pages = std::exchange(pages_, {});
-  const frames::Done waiter = std::exchange(waiter_, nullptr);
-  const Wanted wanted = std::exchange(wanted_, nullptr);
   bytes_ = 0;
   memory_.Force(0);
-  lock.unlock();
-  for (const Page& page : pages) {
-    if (page.taken) page.taken(false);
-  }
-  if (wanted) wanted(std::nullopt);
-  if (waiter) waiter(absl::OkStatus());
-}
-
-bool Results::Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) {
-  if (!error_.ok() || page->documents.empty()) return false;
-  bytes_ += static_cast<int64_t>(page->documents.bytes());
-  memory_.Force(bytes_);
-  pages_.push_back({std::make_shared<const PackedStrings>(std::move(page->documents)), taken, 0, page->begins_moment});
-  return true;
-}
-
-void Results::WriteThen(proxy::FoundPage page, std::function<void(bool)> then) {
-  MutexLock lock(mutex_);
-  const bool goes_on = WantsMore();
-  if (!Keep(&page, goes_on ? nullptr : then)) {
-    const bool wanted = error_.ok();
-    lock.unlock();
-    return then(wanted);
-  }
-  const frames::Done waiter = std::exchange(waiter_, nullptr);
-  lock.unlock();
-  if (waiter) waiter(absl::OkStatus());
-  if (goes_on) then(true);
-}
-
-void Results::WriteAndFinish(proxy::FoundPage page, absl::Status status) {
-  MutexLock lock(mutex_);
-  if (running_ == nullptr) return;
-  error_.Update(std::move(status));
-  Keep(&page, nullptr);
-  std::exchange(running_, nullptr)->End();
-  const frames::Done waiter = std::exchange(waiter_, nullptr);
-  lock.unlock();
-  if (waiter) waiter(absl::OkStatus());
+  WakeAndUnlock();
 }
 
 }  // namespace terrane::mongo

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <deque>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
@@ -15,6 +14,7 @@
 #include "common/base/packed_strings.h"
 #include "common/runtime/budget.h"
 #include "common/runtime/call_counter.h"
+#include "net/frames/call.h"
 #include "proxy/mongo/bson.h"
 #include "proxy/read/find_stream.h"
 
@@ -41,9 +41,7 @@ struct Batch {
 // Thread-safe.
 class Results final : public proxy::FindStream {
  public:
-  using Wanted = std::function<void(std::optional<proxy::Demand>)>;
-
-  // `running` counts this object until its statement has finished. Both must live until then, and until Abandon.
+  // `running` counts this object until Finish. Both must live until then, and until Abandon.
   Results(Budget* memory, CallCounter* running);
 
   // The statement refers to its request, so the request lives here.
@@ -64,27 +62,23 @@ class Results final : public proxy::FindStream {
   // Call it before the statement begins.
   void AskFirstFor(const Batch& batch);
 
-  const frames::Call& call() const override { return call_; }
-  void WriteThen(proxy::FoundPage page, std::function<void(bool)> then) override;
-  void WriteAndFinish(proxy::FoundPage page, absl::Status status) override;
-  void Finish(absl::Status status) override { WriteAndFinish({}, std::move(status)); }
+  const frames::Call& call() const { return call_; }
+  void Write(proxy::FoundPage page) override;
+  terrane::Task<> AwaitRoom() override;
   std::optional<proxy::Demand> FirstDemand() override;
-  void EndBatch() override;
-  void WhenWanted(Wanted then) override;
+  terrane::Task<absl::StatusOr<proxy::Demand>> NextDemand() override;
+  // For the end of the statement.
+  void Finish(absl::Status status);
 
  private:
   struct Page {
     std::shared_ptr<const PackedStrings> documents;
-    std::function<void(bool)> taken;  // null: the statement does not wait for it
-    size_t next = 0;                  // the first document that is still here; there is at least one
+    size_t next = 0;  // the first document that is still here; there is at least one
     bool begins_moment = false;
   };
   proxy::Demand DemandFor(const Batch& batch) const;
-  // Returns false if the page is not needed.
-  bool Keep(proxy::FoundPage* page, const std::function<void(bool)>& taken) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  bool WantsMore() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    return bytes_ < bytes_ahead_ && budget_.used() < budget_.limit() / 4;
-  }
+  // Continues the command and the statement if what they wait for has come.
+  void WakeAndUnlock() ABSL_UNLOCK_FUNCTION(mutex_);
 
   frames::Call call_{std::nullopt};
   Budget& budget_;
@@ -96,9 +90,9 @@ class Results final : public proxy::FindStream {
   int64_t bytes_ ABSL_GUARDED_BY(mutex_) = 0;                    // of pages_
   std::optional<proxy::Demand> demand_ ABSL_GUARDED_BY(mutex_);  // set: a find has not answered it yet
   bool has_batch_ ABSL_GUARDED_BY(mutex_) = false;               // it has, and Fill has not taken that
-  Wanted wanted_ ABSL_GUARDED_BY(mutex_);                        // set: the find waits for a demand
   absl::Status error_ ABSL_GUARDED_BY(mutex_);
-  frames::Done waiter_ ABSL_GUARDED_BY(mutex_);
+  frames::Done command_ ABSL_GUARDED_BY(mutex_);  // this one and the next: null unless it waits
+  frames::Done statement_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::mongo

@@ -38,8 +38,11 @@ class Tail {
   Task Fill(Command& command, int64_t batch_size, Documents* batch) {
     for (bool more = true;
          more && left_ > 0 && (ready_.empty() || (std::ssize(ready_) < batch_size && bytes_ < kPageBytes));) {
-      proxy::FoundPage page;
-      TERRANE_CO_RETURN_IF_ERROR(co_await ReadPage(command, &page));
+      proxy::CollectedStream stream(kPageBytes);
+      const absl::Status read =
+          co_await command.Call<v1::FindRequest, proxy::FindStream>(&proxy::DocumentHandlers::Find, next_, &stream);
+      if (!stream.is_full()) TERRANE_CO_RETURN_IF_ERROR(read);
+      const proxy::FoundPage& page = stream.all;
       if (page.documents.empty()) break;
       more = std::ssize(page.documents) == kPageDocuments || page.documents.bytes() > kPageBytes / 2;
       if (!last_.empty()) TERRANE_CO_RETURN_IF_ERROR(co_await CheckNoneIsLost(command));
@@ -60,17 +63,6 @@ class Tail {
   static constexpr int kPageDocuments = 1000;
   static constexpr size_t kPageBytes = size_t{1} << 20;
   static constexpr size_t kBytesOfElement = 10;
-
-  Task ReadPage(Command& command, proxy::FoundPage* page) const {
-    co_return co_await CallbackOnLoop([&](const frames::Done& done) {
-      const auto take = [page, done](const absl::Status& status, proxy::FoundPage& all) {
-        *page = std::move(all);
-        done(status);
-      };
-      command.shared.proxy.documents->Find(&next_,
-                                           std::make_shared<proxy::CollectedStream>(&command.call(), take, kPageBytes));
-    });
-  }
 
   // Documents fall out in their order. If the last one that was read is still there, so were all after it.
   Task CheckNoneIsLost(Command& command) const {
