@@ -138,7 +138,7 @@ class FamilyCompaction {
     for (const TableFile& file : upper) upper_bytes += file.size;
     for (const TableFile& file : tree.levels[target].files)
       lower_bytes += file.largestkey >= min && file.smallestkey <= max ? file.size : 0;
-    const absl::Status room = CheckRoom(upper_bytes + lower_bytes);
+    absl::Status room = CheckRoom(upper_bytes + lower_bytes);
     if (absl::IsAborted(room)) return room;
     const bool is_too_large = absl::IsResourceExhausted(room) || lower_bytes > kMostStepBytes;
     // Smaller pieces overlap fewer files below.

@@ -21,7 +21,7 @@ class RefusedCommitsTest : public ::testing::Test {
   }
   absl::Status Add(int64_t number, uint64_t time) {
     const auto batch = store_.NewBatch();
-    const absl::Status added = refused_.Add(Id(number), time, batch.get());
+    absl::Status added = refused_.Add(Id(number), time, batch.get());
     EXPECT_EQ(batch->Commit(Position(++position_)), absl::OkStatus());
     return added;
   }
@@ -44,7 +44,7 @@ class RefusedCommitsTest : public ::testing::Test {
 
 TEST_F(RefusedCommitsTest, GivesASlotToAnotherTransactionOnlyWhenTheRefusalHasEnded) {
   EXPECT_EQ(Refused(), "");
-  for (const int number : {1, 2, 2, 3}) EXPECT_EQ(Add(number, 10 * number), absl::OkStatus());
+  for (const int64_t number : {1, 2, 2, 3}) EXPECT_EQ(Add(number, 10 * number), absl::OkStatus());
   EXPECT_TRUE(absl::IsResourceExhausted(Add(4, kLife + 10)));
   EXPECT_EQ(Refused(), "123");
   EXPECT_EQ(Add(5, kLife + 21), absl::OkStatus());

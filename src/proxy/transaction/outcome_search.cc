@@ -68,7 +68,8 @@ class OutcomeSearch : public std::enable_shared_from_this<OutcomeSearch> {
     if (map->shards().empty()) return Conclude({});
     const auto round = std::make_shared<Round>(std::move(before), map->shards().size());
     const std::chrono::nanoseconds timeout = TimeForRound();
-    for (const auto& [shard, endpoints] : map->shards()) {
+    for (const auto& entry : map->shards()) {
+      const ShardName& shard = entry.first;
       CallInBackground(environment_.calls, shard, kFindOutcome, request_, timeout,
                        [self = shared_from_this(), round, shard](absl::StatusOr<v1::FindOutcomeResponse> answer) {
                          self->Answered(*round, shard, std::move(answer));

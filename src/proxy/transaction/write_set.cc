@@ -124,8 +124,8 @@ void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange&
 
 void WriteSet::NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change) {
   const std::string& to = change->moved().shard_key();
-  auto earlier = first_keys_.extract({collection, change->shard_key(), change->id()});
-  const std::string first = earlier ? std::move(earlier.mapped()) : change->shard_key();
+  const auto earlier = first_keys_.extract({collection, change->shard_key(), change->id()});
+  const std::string first = earlier ? earlier.mapped() : change->shard_key();
   last_keys_.erase({collection, first, change->id()});
   if (first != to) {
     first_keys_[{collection, to, change->id()}] = first;

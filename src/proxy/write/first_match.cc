@@ -42,9 +42,9 @@ Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const Wr
   };
   const auto is_known = [&](const WalkPage& page) {
     const MutexLock lock(best.mutex);
-    const FirstMatch& first = best.first;
-    return page.rest && write.statement.sort().empty() && first.has_first() &&
-           (first.changed() || (first.order().empty() && first.first().shard_key() < page.rest->range.min));
+    if (!page.rest || !write.statement.sort().empty() || !best.first.has_first()) return false;
+    return best.first.changed() ||
+           (best.first.order().empty() && best.first.first().shard_key() < page.rest->range.min);
   };
   TERRANE_CO_RETURN_IF_ERROR(
       co_await WalkMatches(context, SearchOfWrite(context, write), std::move(pieces), take, is_known));

@@ -1,7 +1,6 @@
 #include "proxy/write/listed_changes.h"
 
 #include <algorithm>
-#include <ranges>
 #include <utility>
 
 #include "cluster/routing/range_proto.h"
@@ -83,9 +82,10 @@ bool ListedChanges::Alternates() const {
   const auto map = context_.Map();
   const routing::ChunkRoute* chunk = nullptr;
   size_t runs = 0;
-  for (const Match& match : left_ | std::views::take(kMostChangesInCommit)) {
-    if (chunk != nullptr && chunk->range.Contains(match.listed.shard_key())) continue;
-    chunk = map->Find(context_.collection->id, match.listed.shard_key());
+  for (size_t i = 0; i < std::min(left_.size(), kMostChangesInCommit); ++i) {
+    const std::string& key = left_[i].listed.shard_key();
+    if (chunk != nullptr && chunk->range.Contains(key)) continue;
+    chunk = map->Find(context_.collection->id, key);
     if (++runs > kSyncsOfACommit) return true;
   }
   return false;
@@ -94,8 +94,8 @@ bool ListedChanges::Alternates() const {
 Task<absl::StatusOr<bool>> ListedChanges::CommitFirst(v1::RetryRecord* counts) {
   std::deque<Write> writes;
   Lane lane;
-  for (const Match& match : left_ | std::views::take(std::min(size_.most(), kMostChangesInCommit)))
-    lane.push_back(&writes.emplace_back(WriteOf(match.listed)));
+  for (size_t i = 0; i < std::min({left_.size(), size_.most(), kMostChangesInCommit}); ++i)
+    lane.push_back(&writes.emplace_back(WriteOf(left_[i].listed)));
   lane.resize(CountWritesToCommit(context_, lane));
   if (lane.empty()) co_return false;
   TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<v1::RetryRecord> all,
@@ -125,7 +125,8 @@ Task<> ListedChanges::SendPage(v1::RetryRecord* counts) {
   std::string_view least = left_.front().listed.shard_key();
   std::string_view greatest = least;
   size_t bytes = 0;
-  for (const Match& match : left_ | std::views::take(kListedInPage)) {
+  for (size_t i = 0; i < std::min(left_.size(), kListedInPage); ++i) {
+    const Match& match = left_[i];
     const std::string_view key = match.listed.shard_key();
     const bool is_near = chunk != nullptr ? chunk->range.Contains(key) : key == least;
     if (match.is_deferred || !is_near || bytes > kListedPageBytes) break;

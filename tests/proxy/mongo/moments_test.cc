@@ -126,8 +126,8 @@ TEST_F(MomentsTest, SumsAndCountsAreExactDuringTransfers) {
     for (const char* command :
          {"{'find': 'c'}", "{'find': 'c', 'sort': {'n': 1}}", "{'aggregate': 'c', 'pipeline': [], 'cursor': {}}",
           "{'aggregate': 'c', 'pipeline': [{'$group': {'_id': 0, 'n': {'$sum': '$n'}}}], 'cursor': {}}",
-          "{'aggregate': 'c', 'pipeline': [{'$match': {'_id': {'$lt': 5}}}, "
-          "{'$unionWith': {'coll': 'c', 'pipeline': [{'$match': {'_id': {'$gte': 5}}}]}}], 'cursor': {}}"}) {
+          ("{'aggregate': 'c', 'pipeline': [{'$match': {'_id': {'$lt': 5}}}, "
+           "{'$unionWith': {'coll': 'c', 'pipeline': [{'$match': {'_id': {'$gte': 5}}}]}}], 'cursor': {}}")}) {
       const std::vector<int64_t> numbers = Numbers(client_->Call(command), "n");
       EXPECT_EQ(std::accumulate(numbers.begin(), numbers.end(), int64_t{0}), -190) << command;
     }

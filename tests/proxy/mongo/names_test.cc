@@ -126,7 +126,7 @@ TEST_F(NamesTest, RenameAndDropAreNotDoneBeforeTheShardsKnowThem) {
   cluster_->network().Isolate("s1-a", {"m1"});
   std::atomic<int> done = 0;
   std::vector<std::jthread> changes;
-  for (std::string command :
+  for (const std::string& command :
        {Renaming("c", "archive"), Renaming("source", "target"), std::string("{'drop': 'dropped'}"),
         std::string("{'dropIndexes': 'visits', 'index': 'at'}")}) {
     changes.emplace_back([this, &done, command] {

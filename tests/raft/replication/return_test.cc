@@ -214,7 +214,7 @@ TEST_F(ReturnTest, AReplicaThatOnlyTheLeaderCannotReachGetsAnotherLeader) {
   group_.network().Cut(ReplicaId(leader_), ReplicaId(away_));
   Write(1);
   EXPECT_TRUE(group_.AwaitEqual(count_));
-  EXPECT_EQ(group_.Leader(), other_);
+  EXPECT_EQ(group_.Leader(/*other_than=*/leader_), other_);
 }
 
 TEST_F(ReturnTest, ADamagedSegmentIsFoundAndRemoved) {
