@@ -15,6 +15,7 @@ import sys
 import tempfile
 import threading
 from pathlib import Path
+from typing import Any
 
 import pymongo
 from pymongo.errors import PyMongoError
@@ -31,7 +32,7 @@ LEAVES_A_FROZEN_SERVER = pymongo.version_tuple >= (4, 7)
 class Writers:
     """A transaction leaves a receipt with a new _id, so a second effect shows. Two writers share each counter."""
 
-    def __init__(self, site, client):
+    def __init__(self, site: Site, client: Any) -> None:
         self.client = client
         self.shop = client.shop
         self.shop.counters.insert_many({"_id": number, "n": 0} for number in range(WRITERS // 2))
@@ -42,8 +43,8 @@ class Writers:
         site.ends.callback(self.stop.set)
         self.running = [threads.submit(self.write, writer) for writer in range(WRITERS)]
 
-    def write(self, writer):
-        def body(session):
+    def write(self, writer: int) -> None:
+        def body(session: Any) -> None:
             self.shop.receipts.insert_one({"writer": writer, "number": self.committed[writer]}, session=session)
             self.shop.counters.update_one({"_id": writer // 2}, {"$inc": {"n": 1}}, session=session)
 
@@ -52,8 +53,8 @@ class Writers:
                 session.with_transaction(body)
                 self.committed[writer] += 1
 
-    def await_progress(self):
-        def has_come():
+    def await_progress(self) -> None:
+        def has_come() -> bool:
             for writer in self.running:
                 if writer.done():
                     writer.result()
@@ -62,7 +63,7 @@ class Writers:
         before = list(self.committed)
         wait_until(has_come, "each writer has committed again")
 
-    def finish(self):
+    def finish(self) -> None:
         self.stop.set()
         for writer in self.running:
             writer.result()
@@ -74,7 +75,7 @@ class Writers:
 
 
 class ReplicaSet:
-    def __init__(self, site):
+    def __init__(self, site: Site) -> None:
         self.site = site
         self.members = [Mongod(site, name).start(*OPTIONS) for name in "abc"]
         self.admins = {member: member.client(serverSelectionTimeoutMS=1000).admin for member in self.members}
@@ -82,8 +83,8 @@ class ReplicaSet:
         self.members[0].client().admin.command("replSetInitiate", {"_id": "rs", "members": listed})
         self.uri = f"mongodb://{','.join(member.host for member in self.members)}/?replicaSet=rs"
 
-    def primary(self, but=None):
-        def find():
+    def primary(self, but: Mongod | None = None) -> Mongod:
+        def find() -> Mongod | None:
             for member in self.members:
                 with contextlib.suppress(PyMongoError):
                     if member is not but and self.admins[member].command("hello")["isWritablePrimary"]:
@@ -92,18 +93,18 @@ class ReplicaSet:
 
         return wait_until(find, "a member is the primary")
 
-    def await_health(self):
+    def await_health(self) -> None:
         """So that the next fault leaves a majority."""
         wait_until(lambda: all(self.site.attempt("status", "--dir", member.directory.name).returncode == 0
                                for member in self.members), "the set is healthy")
 
-    def end(self, member, number, writers):
+    def end(self, member: Mongod, number: signal.Signals, writers: Writers) -> None:
         member.process.send_signal(number)
         member.process.wait(60)
         writers.await_progress()
         member.start(*OPTIONS)
 
-    def freeze(self, member, writers, until_writers_leave):
+    def freeze(self, member: Mongod, writers: Writers, until_writers_leave: bool) -> None:
         """When the member continues, it finds the commits that drivers have sent to it."""
         member.process.send_signal(signal.SIGSTOP)
         try:
@@ -114,12 +115,12 @@ class ReplicaSet:
         finally:
             member.process.send_signal(signal.SIGCONT)
 
-    def step_down(self, member):
+    def step_down(self, member: Mongod) -> None:
         self.admins[member].command("replSetStepDown", 3, secondaryCatchUpPeriodSecs=2)
         self.primary(but=member)
 
 
-def outlast_faults_of_the_primary(site, faults=4):
+def outlast_faults_of_the_primary(site: Site, faults: int = 4) -> None:
     servers = ReplicaSet(site)
     writers = Writers(site, pymongo.MongoClient(servers.uri))
     for fault in range(faults):
@@ -139,7 +140,7 @@ def outlast_faults_of_the_primary(site, faults=4):
     print(f"{faults} faults, no error; each of {sum(writers.committed)} transactions has taken effect once", flush=True)
 
 
-def main():
+def main() -> None:
     with contextlib.ExitStack() as ends:
         work = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="terrane-failovers-")))
         site = Site(Path(sys.argv[1]).resolve(), work, work, ends)

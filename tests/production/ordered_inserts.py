@@ -28,7 +28,7 @@ def ids_in(collection: Any) -> list[int]:
 
 def commits_among(times: list[Any]) -> int:
     """With two shards, the times of a bulk that commits together are two apart."""
-    return 1 + sum(bson.Timestamp(a.time, a.inc + 2) != b for a, b in itertools.pairwise(times))
+    return 1 + sum(1 for a, b in itertools.pairwise(times) if bson.Timestamp(a.time, a.inc + 2) != b)
 
 
 def stop_at_the_first_error(site: Site) -> None:

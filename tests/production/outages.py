@@ -91,7 +91,7 @@ def gives_partial_results(site: Site) -> None:
     orders.create_index("mail", unique=True)
     orders.insert_many({"_id": n, "kind": n % 10, "plain": -n, "mail": f"m{n}", "text": "." * 20_000} for n in range(400))
     shop.command("create", "view", viewOn="orders", pipeline=[])
-    left = [*range(100), *range(200, 300)]
+    left: list[int] = [*range(100), *range(200, 300)]
 
     def find(name: str = "orders", between: Any = None, **fields: Any) -> tuple[list[int], list[bool]]:
         """Also says which batches have the flag."""

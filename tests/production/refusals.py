@@ -4,11 +4,12 @@ import resource
 import selectors
 import socket
 import struct
+from typing import cast
 
 import bson
 
 from monitoring import set_rules
-from site_of_test import Cluster, wait_until
+from site_of_test import Cluster, Site, wait_until
 
 CONNECTIONS = 1500  # a proxy always admits 1,000 requests
 OVERLOADED = 462
@@ -17,7 +18,7 @@ OVERLOADED = 462
 class Crowd:
     """Connections that each wait for the answer to one insert."""
 
-    def __init__(self, site, address):
+    def __init__(self, site: Site, address: str) -> None:
         host, port = address.split(":")
         self.selector = site.ends.enter_context(selectors.DefaultSelector())
         self.connections = [site.ends.enter_context(socket.create_connection((host, int(port)))) for _ in range(CONNECTIONS)]
@@ -26,17 +27,17 @@ class Crowd:
         body = b"\0" * 5 + bson.BSON.encode({"insert": "orders", "documents": [{}], "$db": "shop"})
         self.request = struct.pack("<iiii", 16 + len(body), 1, 0, 2013) + body
 
-    def insert(self, times):
+    def insert(self, times: int) -> collections.Counter[int]:
         """Each connection inserts so many times. Counts the codes of the answers; 0 is success."""
         left = dict.fromkeys(self.connections, times)
-        codes = collections.Counter()
+        codes: collections.Counter[int] = collections.Counter()
         for connection in self.connections:
             connection.sendall(self.request)
         while sum(codes.values()) < times * CONNECTIONS:
             ready = self.selector.select(90)
             assert ready, "the proxy does not answer"
             for key, _ in ready:
-                connection = key.fileobj
+                connection = cast(socket.socket, key.fileobj)
                 size, = struct.unpack("<i", connection.recv(4, socket.MSG_WAITALL))
                 codes[bson.BSON(connection.recv(size - 4, socket.MSG_WAITALL)[17:]).decode().get("code", 0)] += 1
                 left[connection] -= 1
@@ -45,7 +46,7 @@ class Crowd:
         return codes
 
 
-def spare_the_backlog_of_a_slow_disk(site):
+def spare_the_backlog_of_a_slow_disk(site: Site) -> None:
     most_files = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     resource.setrlimit(resource.RLIMIT_NOFILE, (most_files, most_files))
     cluster = Cluster(site, "--shards", "1", secured=False)

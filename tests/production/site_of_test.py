@@ -8,7 +8,7 @@ import sys
 import time
 from collections.abc import Callable
 from pathlib import Path
-from typing import Any, NoReturn, TypeVar
+from typing import Any, NoReturn, TypeVar, overload
 
 import pymongo
 
@@ -18,7 +18,16 @@ T = TypeVar("T")
 SKIPPED = 77
 
 
-def wait_until(condition: Callable[[], T | None], what: str) -> T:
+@overload
+def wait_until(condition: Callable[[], T | None], what: str) -> T: ...
+
+
+@overload
+def wait_until(condition: Callable[[], Any], what: str) -> Any:
+    """For a lambda whose value has no known type, such as the answer of a driver."""
+
+
+def wait_until(condition: Callable[[], Any], what: str) -> Any:
     """Returns the first true value of the condition."""
     end = time.monotonic() + 90
     while not (value := condition()):

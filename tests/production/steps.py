@@ -29,7 +29,8 @@ def code_of(action: Callable[[], object]) -> int | None:
     try:
         action()
     except pymongo.errors.OperationFailure as error:
-        return error.code
+        code: int | None = error.code
+        return code
     return None
 
 
@@ -377,8 +378,8 @@ def restored_part_loses_no_write(site: Site) -> None:
     assert shop.users.distinct("_id", {"pad": None}) == ["by a driver", "by gRPC"]
 
     # The name was free when the restore began, so nothing has held this write.
-    restore = pool.submit(site.refused, "it was created meanwhile", *slowly, *replace, "--as", "shop.copy")
+    refusal = pool.submit(site.refused, "it was created meanwhile", *slowly, *replace, "--as", "shop.copy")
     wait_until(lambda: temporaries_of(shop), "the restore has begun")
     shop.copy.insert_one({"_id": "own"})
-    restore.result()
+    refusal.result()
     assert list(shop.copy.find()) == [{"_id": "own"}] and not temporaries_of(shop)

@@ -220,7 +220,7 @@ def _fill_invoices(app: Any) -> None:
 
 def _unpaid(app: Any, command: dict[str, Any], first: int, path: str = "paid") -> int:
     """Pays all after the first batch, and counts the results that do not show it."""
-    size = {"batchSize": first}
+    size: dict[str, Any] = {"batchSize": first}
     with _begun(app.invoices) as session:
         cursor = app.command(command | ({"cursor": size} if "pipeline" in command else size), session=session)["cursor"]
         results = cursor["firstBatch"]
@@ -249,7 +249,8 @@ def check_later_batches(app: Any) -> None:
         _over_invoices(unpaid, {"$project": {"paid": 1, "m": {"$add": ["$n", 1]}}}), _over_invoices({"$sort": {"_id": -1}}, unpaid),
         _over_invoices(unpaid, {"$sort": {"n": 1}}, {"$skip": 3}, {"$limit": 200}, {"$unset": "items"}),
         _over_invoices(unpaid, {"$skip": 3}, {"$limit": 200}), {"aggregate": "unpaid", "pipeline": []},
-        {"find": "unpaid"}, {"find": "unpaid", "sort": {"n": 1}, "skip": 1}, {"find": "short", "skip": 1}, {"find": "invoices", "hint": "n_1"}]
+        {"find": "unpaid"}, {"find": "unpaid", "sort": {"n": 1}, "skip": 1}, {"find": "short", "skip": 1},
+        {"find": "invoices", "hint": "n_1"}]
     # MongoDB reads up to 96 documents ahead for these.
     streaming = [_over_invoices(unpaid, {"$unwind": "$items"}), _over_invoices({"$set": {"m": "$paid"}}, {"$match": {"m": False}})]
     blocking = [_over_invoices(unpaid, {"$sort": {"due": 1}}), {"find": "unpaid", "sort": {"due": 1}},

@@ -30,7 +30,7 @@ def nodes_on_disks(site: Site, megabytes: list[int], *flags: str) -> list[Node]:
         node = Node(site, f"n{len(nodes) + 1}", *flags, *(["--join", nodes[0].address] if nodes else []))
         node.directory.mkdir()
         subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}m", "small", node.directory], check=True)
-        site.ends.callback(subprocess.run, ["umount", "--lazy", node.directory], check=True)
+        site.ends.callback(subprocess.check_call, ["umount", "--lazy", node.directory])
         nodes.append(node.start())
     if len(nodes) == 3:
         nodes[0].await_voters(3)

@@ -117,7 +117,8 @@ class Follow(MongodbCase):
         origin.staging.rename("accounts")
         # No round gets past the renames.
         self.rig.root.admin.command("configureFailPoint", "failCommand", mode="alwaysOn",
-                                    data={"failCommands": ["find"], "namespace": "shop.previous", "blockConnection": True, "blockTimeMS": 3000})
+                                    data={"failCommands": ["find"], "namespace": "shop.previous", "blockConnection": True,
+                                          "blockTimeMS": 3000})
         self.rig.start()
         wait_for(lambda: "staging" not in target.list_collection_names(), "the renames")
         self.rig.stop(kill=True)
