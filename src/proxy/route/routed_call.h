@@ -373,6 +373,8 @@ class ShardCall final : public RoutedCall {
     }
     if constexpr (requires { request.read(); }) {
       if (has_older_shards() && request.read().mode() != v1::FOLLOWER) request.mutable_read()->set_whole_commits(true);
+    }
+    if (scope().moment != nullptr) {
       request.mutable_route()->set_moment(stamp().time);
       request.mutable_route()->set_known_until(stamp().known_until);
     }

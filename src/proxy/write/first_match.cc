@@ -111,10 +111,12 @@ v1::ShardFindFirstRequest SearchOfWrite(const WriteContext& context, const Write
 
 Task<> WalkMatches(const WriteContext& context, v1::ShardFindFirstRequest request, std::deque<WalkPiece> pieces,
                    std::function<void(v1::ShardFindFirstResponse&)> take,
-                   std::function<bool(const WalkPage&)> has_enough) {
+                   std::function<bool(const WalkPage&)> has_enough, std::shared_ptr<Moment> moment) {
+  Walk::Settings settings{context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }};
+  settings.follows_keys = moment != nullptr;
+  settings.scope.moment = std::move(moment);
   const auto walk =
-      WalkInKeyOrder({context.environment->calls, context.Scope(), [&context] { return context.NextDeadline(); }},
-                     std::move(pieces), kFindFirst, std::move(request), std::move(take));
+      WalkInKeyOrder(std::move(settings), std::move(pieces), kFindFirst, std::move(request), std::move(take));
   for (bool goes_on = true; goes_on;) {
     TERRANE_CO_ASSIGN_OR_RETURN(const WalkPage page, co_await walk->Next());
     goes_on = !page.is_last && !has_enough(page);

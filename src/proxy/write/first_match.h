@@ -9,6 +9,7 @@
 
 #include <deque>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "proxy/route/walk_page.h"
@@ -21,10 +22,11 @@ Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write);
 
 // The search for the documents of a write, without routes and ranges.
 v1::ShardFindFirstRequest SearchOfWrite(const WriteContext& context, const Write& write);
-// `take` gets each answer, on any thread, and none after the end. The walk ends early when `has_enough` says so.
+// `take` gets each answer, on any thread, and none after the end. The walk ends early when `has_enough` says so. With a
+// moment, it meets each document once while shard keys change.
 Task<> WalkMatches(const WriteContext& context, v1::ShardFindFirstRequest request, std::deque<WalkPiece> pieces,
                    std::function<void(v1::ShardFindFirstResponse&)> take,
-                   std::function<bool(const WalkPage&)> has_enough);
+                   std::function<bool(const WalkPage&)> has_enough, std::shared_ptr<Moment> moment = nullptr);
 
 // The shard key under which the statement has left a retry record; empty: there is none.
 Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement);

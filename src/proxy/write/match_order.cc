@@ -67,6 +67,32 @@ struct MatchList {
   bool is_in_vain ABSL_GUARDED_BY(mutex) = false;
 };
 
+using Listed = absl::StatusOr<std::optional<std::vector<v1::ListedMatch>>>;
+
+// The shards give the matches in key order. So no document is missed whose indexed fields another write changes meanwhile.
+Task<Listed> ListMatches(const WriteContext& context, const Write& write, std::shared_ptr<Moment> moment) {
+  const size_t most = MostToList(context, write);
+  v1::ShardFindFirstRequest request = SearchOfWrite(context, write);
+  request.set_most_listed(static_cast<int64_t>(most + 1));
+  request.mutable_search()->clear_began();
+  MatchList list;
+  const auto take = [&](v1::ShardFindFirstResponse& page) { list.Take(page, most); };
+  const auto is_in_vain = [&list](const WalkPage& /*page*/) {
+    const MutexLock lock(list.mutex);
+    return list.is_in_vain;
+  };
+  const absl::Status status =
+      co_await WalkMatches(context, std::move(request), PiecesOf(write.plan), take, is_in_vain, std::move(moment));
+  list.mutex.AssumeHeld();
+  // If the filter fails for a document, the write changes those before it.
+  if (list.is_in_vain || absl::IsInvalidArgument(status)) co_return std::nullopt;
+  TERRANE_CO_RETURN_IF_ERROR(status);
+  std::ranges::sort(list.matches, {},
+                    [](const v1::ListedMatch& one) { return std::tie(one.sort_key(), one.shard_key(), one.id()); });
+  for (v1::ListedMatch& match : list.matches) match.clear_sort_key();
+  co_return std::move(list.matches);
+}
+
 }  // namespace
 
 uint64_t SearchBegan(const WriteContext& context, WallTime began) {
@@ -77,34 +103,19 @@ uint64_t SearchBegan(const WriteContext& context, WallTime began) {
   return follows ? HybridSpan(began - kMargin) : 0;
 }
 
-// The shards give the matches in key order. So no document is missed whose indexed fields another write changes meanwhile.
-Task<absl::StatusOr<std::optional<std::vector<v1::ListedMatch>>>> ListInOrderOfRead(const WriteContext& context,
-                                                                                    const Write& write,
-                                                                                    WallTime began) {
+Task<Listed> ListInOrderOfRead(const WriteContext& context, const Write& write, WallTime began) {
   const v1::SearchOptions& search = write.statement.search();
   if (!search.in_index_order() || write.plan.id || write.plan.ranges.empty() ||
       context.Map()->feature_level() < kVersion03Level)
     co_return std::nullopt;
   if (!HintsOrder(search) && PreferredOrder(*context.collection, search, write.plan).empty()) co_return std::nullopt;
-  const size_t most = MostToList(context, write);
-  v1::ShardFindFirstRequest request = SearchOfWrite(context, write);
-  request.set_most_listed(static_cast<int64_t>(most + 1));
-  request.mutable_search()->set_began(SearchBegan(context, began));
-  MatchList list;
-  const auto take = [&](v1::ShardFindFirstResponse& page) { list.Take(page, most); };
-  const auto is_in_vain = [&list](const WalkPage& /*page*/) {
-    const MutexLock lock(list.mutex);
-    return list.is_in_vain;
-  };
-  const absl::Status status = co_await WalkMatches(context, std::move(request), PiecesOf(write.plan), take, is_in_vain);
-  list.mutex.AssumeHeld();
-  // If the filter fails for a document, the write changes those before it.
-  if (list.is_in_vain || absl::IsInvalidArgument(status)) co_return std::nullopt;
-  TERRANE_CO_RETURN_IF_ERROR(status);
-  std::ranges::sort(list.matches, {},
-                    [](const v1::ListedMatch& one) { return std::tie(one.sort_key(), one.shard_key(), one.id()); });
-  for (v1::ListedMatch& match : list.matches) match.clear_sort_key();
-  co_return std::move(list.matches);
+  // Without a moment, a document whose key changes could leave one shard before it is asked, and reach another one afterwards.
+  const std::shared_ptr<Moment> moment = SearchBegan(context, began) != 0 ? MomentFor(context, {}) : nullptr;
+  while (true) {
+    Listed listed = co_await ListMatches(context, write, moment);
+    if (!IsMomentPassed(listed.status())) co_return listed;
+    co_await Callback<bool>([&](auto then) { moment->Advance(then); });
+  }
 }
 
 }  // namespace terrane::proxy

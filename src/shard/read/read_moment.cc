@@ -213,7 +213,7 @@ void ReadMoment::LayOver(const std::vector<Changed>& changed, SearchRequest* wan
   for (SearchedRange& range : wanted->ranges) {
     if (range.view == nullptr) continue;
     const auto [view, is_new] = views.try_emplace(range.copy);
-    if (is_new) view->second = OverlayView(&core_, range.view, range.copy, overlay);
+    if (is_new) view->second = OverlayView(&core_, range.view, range.copy, overlay, /*finds_retries=*/true);
     range.view = view->second;
   }
 }

@@ -48,8 +48,13 @@ class OverlaidView final : public storage::ReadView {
  public:
   using Found = absl::StatusOr<std::optional<std::string>>;
 
-  OverlaidView(const Core* core, std::shared_ptr<const ReadView> below, CopyId copy, std::shared_ptr<Overlay> overlay)
-      : core_(*core), below_(std::move(below)), copy_(copy), overlay_(std::move(overlay)) {}
+  OverlaidView(const Core* core, std::shared_ptr<const ReadView> below, CopyId copy, std::shared_ptr<Overlay> overlay,
+               bool finds_retries)
+      : core_(*core),
+        below_(std::move(below)),
+        copy_(copy),
+        overlay_(std::move(overlay)),
+        finds_retries_(finds_retries) {}
 
   Found GetDocument(CopyId copy, std::string_view shard_key, std::string_view id) const override {
     TERRANE_ASSIGN_OR_RETURN(const Overlay::Version version, overlay_->Find({shard_key, id}));
@@ -98,9 +103,9 @@ class OverlaidView final : public storage::ReadView {
   Found GetRetry(CopyId, std::string_view, std::string_view, std::string_view, int64_t) const override {
     return std::nullopt;
   }
-  absl::StatusOr<std::vector<storage::FoundRetry>> FindRetry(std::span<const CopyId>, std::string_view,
-                                                             int64_t) const override {
-    return std::vector<storage::FoundRetry>();
+  absl::StatusOr<std::vector<storage::FoundRetry>> FindRetry(std::span<const CopyId> copies, std::string_view session,
+                                                             int64_t statement) const override {
+    return finds_retries_ ? below_->FindRetry(copies, session, statement) : std::vector<storage::FoundRetry>();
   }
   std::unique_ptr<storage::RetryCursor> RetriesOf(CopyId copy, std::string_view session, int64_t statement,
                                                   const KeyRange& range) const override {
@@ -152,6 +157,7 @@ class OverlaidView final : public storage::ReadView {
   const std::shared_ptr<const ReadView> below_;
   const CopyId copy_;
   const std::shared_ptr<Overlay> overlay_;
+  const bool finds_retries_;
   mutable bool has_indexes_ = false;
   mutable std::shared_ptr<const IndexesOfCopy> indexes_;  // null: there are none
   mutable Overlay::ArrayFields arrays_;
@@ -165,8 +171,9 @@ std::shared_ptr<Overlay> OverlayOfSnapshot(History* history, CollectionId collec
 }
 
 std::shared_ptr<const storage::ReadView> OverlayView(const Core* core, std::shared_ptr<const storage::ReadView> below,
-                                                     CopyId copy, std::shared_ptr<Overlay> overlay) {
-  return std::make_shared<OverlaidView>(core, std::move(below), copy, std::move(overlay));
+                                                     CopyId copy, std::shared_ptr<Overlay> overlay,
+                                                     bool finds_retries) {
+  return std::make_shared<OverlaidView>(core, std::move(below), copy, std::move(overlay), finds_retries);
 }
 
 }  // namespace terrane::shard

@@ -15,9 +15,10 @@ namespace terrane::shard {
 std::shared_ptr<Overlay> OverlayOfSnapshot(History* history, CollectionId collection, uint64_t time,
                                            storage::Reach reach);
 
-// Returns `below` with the overlay's documents laid over it. Indexes fit the documents. There are no retry records. Use the
-// view on one thread at a time.
+// Returns `below` with the overlay's documents laid over it. Indexes fit the documents. There are no retry records, but with
+// `finds_retries`, FindRetry gives the present ones. Use the view on one thread at a time.
 std::shared_ptr<const storage::ReadView> OverlayView(const Core* core, std::shared_ptr<const storage::ReadView> below,
-                                                     CopyId copy, std::shared_ptr<Overlay> overlay);
+                                                     CopyId copy, std::shared_ptr<Overlay> overlay,
+                                                     bool finds_retries = false);
 
 }  // namespace terrane::shard
