@@ -22,7 +22,8 @@ absl::StatusOr<int64_t> Cursors::Add(std::shared_ptr<Cursor> cursor, MonotonicTi
   // JavaScript turns smaller numbers into doubles.
   while (id == 0 || entries_.contains(id)) id = random_.Between(int64_t{1} << 54, INT64_MAX);
   if (cursor->in_transaction) of_transactions_.emplace(cursor->session, id);
-  entries_[id] = {std::move(cursor), now, {.opened = now}};
+  const std::weak_ptr<Results> results = cursor->results;
+  entries_[id] = {std::move(cursor), now, {.opened = now}, results};
   ++opened_;
   return id;
 }
@@ -65,9 +66,12 @@ bool Cursors::Kill(int64_t id, std::optional<std::string_view> user) {
   if (const auto found = entries_.find(id); user && found != entries_.end() && found->second.cursor->user != *user)
     return false;
   const auto removed = entries_.extract(id);
-  if (!removed.empty()) of_transactions_.erase({removed.mapped().cursor->session, id});
+  if (removed.empty()) return false;
+  of_transactions_.erase({removed.mapped().cursor->session, id});
   lock.unlock();
-  return !removed.empty();
+  if (const std::shared_ptr<Results> results = removed.mapped().results.lock(); results && !removed.mapped().idle_since)
+    results->Abandon(Error(Code::kCursorKilled, "cursor id ", id, " was killed"));
+  return true;
 }
 
 void Cursors::RemoveIf(const std::function<bool(const Entry&)>& condition) {

@@ -64,7 +64,7 @@ class Cursors {
   // Whether it is a change stream or a tailable cursor.
   bool AwaitsChanges(int64_t id);
   bool IsChangeStream(int64_t id);
-  // A borrowed cursor ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
+  // A find or pipeline fails at once; a borrowed stream ends after its batch. False: there is no such cursor of this user. nullopt: of any user.
   bool Kill(int64_t id, std::optional<std::string_view> user = std::nullopt);
   void KillIf(const std::function<bool(const Cursor&)>& condition);
   // Ends the cursors that transactions of this session have opened.
@@ -112,6 +112,7 @@ class Cursors {
     std::shared_ptr<Cursor> cursor;
     std::optional<MonotonicTime> idle_since;  // nullopt: it is borrowed
     History history;
+    std::weak_ptr<Results> results;  // unlike that of the cursor, it may be read while that is borrowed
   };
   // `condition` runs under the lock.
   void RemoveIf(const std::function<bool(const Entry&)>& condition);
