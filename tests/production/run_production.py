@@ -58,6 +58,7 @@ import large_results
 import large_transactions
 import library_upgrades
 import links
+import long_pipelines
 import long_snapshots
 import mongo_monitoring
 import monitoring
@@ -320,6 +321,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ChangesEachMatchOnceWithoutTheShardKey": searching_writes.changes_each_match_once_without_the_shard_key,
     "CursorsFollowKeysThroughRestartsAndMoves": searching_writes.cursors_follow_keys_through_restarts_and_moves,
     "UpdatesADocumentWhoseKeyChanges": searching_writes.updates_a_document_whose_key_changes,
+    "ListedWritesMeetKeysThatChangeShards": searching_writes.listed_writes_meet_keys_that_change_shards,
     "LongSearchesEndOnlyWhenTold": searching_writes.long_searches_end_only_when_told,
     "ShardedCollectionsGetAnIndexOnId": searching_writes.sharded_collections_get_an_index_on_id,
     "ObeysWriteConcerns": writes.obeys_write_concerns,
@@ -436,6 +438,10 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ReplicasRecoverWhenDamageOnAllIsGone": lambda site: faults_table.check_row(site, "data-bit", "all"),
     "OldReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.LAST_OF_01),
     "NewestReleaseRunsAgainAfterAKillDuringACopy": lambda site: downgrade.runs_again_after_a_kill_during_a_copy(site, releases.NEWEST),
+    "PipelineBatchesEndWithTheirMoment": long_pipelines.batches_end_with_their_moment,
+    "PipelineJoinsKeepTheirMoment": long_pipelines.joins_keep_their_moment,
+    "PipelineWritersNameADuplicateId": long_pipelines.writers_name_a_duplicate_id,
+    "KillingACursorEndsItsBatch": long_pipelines.killing_a_cursor_ends_its_batch,
     "ReadsPassTheOpenCommitOfADeadShard": open_commits.reads_of_other_documents_do_not_wait,
     "LeadersSpreadOverHosts": node_changes.leaders_spread_over_hosts,
     "ClosesADatabaseToAllButItsWriter": closed_database.admits_only_its_writer,

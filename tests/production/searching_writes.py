@@ -100,6 +100,31 @@ def cursors_follow_keys_through_restarts_and_moves(site: Site) -> None:
         assert sorted(ids([*found, *cursor])) == list(range(100)), events
 
 
+def listed_writes_meet_keys_that_change_shards(site: Site) -> None:
+    cluster = Cluster(site, "--replicas", "1", secured=False)
+    client = cluster.mongo()
+    client.admin.command("balancerStop")
+    client.admin.command("shardCollection", "shop.orders", key={"tenant": 1})
+    client.admin.command("split", "shop.orders", middle={"tenant": 50})
+    cluster.move("shop.orders")
+    orders = client.shop.orders
+    orders.insert_many({"_id": number, "tenant": number, "n": 0} for number in range(100))
+
+    def change_keys(numbers: range) -> None:
+        for number in numbers:
+            orders.update_one({"_id": number % 100}, [{"$set": {"tenant": {"$subtract": [99, "$tenant"]}}}])
+
+    updates = 0
+    with ThreadPoolExecutor() as pool:
+        movers = [pool.submit(change_keys, range(first, 900, 3)) for first in range(3)]
+        while not all(mover.done() for mover in movers):
+            assert orders.update_many({"_id": {"$in": list(range(100))}}, ADD).modified_count == 100
+            updates += 1
+        for mover in movers:
+            mover.result()
+    assert orders.distinct("n") == [updates]
+
+
 def long_searches_end_only_when_told(site: Site) -> None:
     cluster = Cluster(site, "--shards", "1", "--replicas", "3", secured=False)
     cluster.restart_with("proxy", "--default-deadline=2s")

@@ -58,7 +58,7 @@ class AggregateStatement {
       const absl::Status closed = co_await writer_->Close(status);
       status = status.ok() ? OfWriter(closed) : closed;
     }
-    if (status.ok()) stream_->Write(std::move(answer_));
+    if (status.ok()) WriteAnswer();
     // The error loses its reason. Clients send a request again if that says that it was not begun.
     if (has_merged_ && (absl::IsUnavailable(status) || absl::IsDeadlineExceeded(status)))
       co_return MakeStatus(status.code(), "a part of the results may be written: ", MessageOf(status));
@@ -185,6 +185,12 @@ class AggregateStatement {
       if (writes) {
         status = OfWriter(co_await WriteResults());
       } else if (flow_ && (reads_->IsBatchFull() || (!answer_.documents.empty() && !HoldsResults()) || IsSilent())) {
+        if (!has_given_results_ && !answer_.documents.empty() && confirmations_left_-- > 0)
+          TERRANE_CO_RETURN_IF_ERROR(co_await reads_->ConfirmMomentOfJoin());
+        if (reads_->must_begin_again()) {
+          BeginAgain();
+          continue;
+        }
         status = co_await Answer();
       } else if (flow_) {
         TERRANE_CO_RETURN_IF_ERROR(co_await reads_->Continue());
@@ -270,16 +276,19 @@ class AggregateStatement {
     if (writer_ == nullptr) bytes_ = 0;
     has_given_results_ = has_given_results_ || !answer_.documents.empty();
     if (has_given_results_) reads_->KeepResults();
+    WriteAnswer();
+    if (!reads_->IsBatchFull()) co_return co_await stream_->AwaitRoom();
+    TERRANE_CO_ASSIGN_OR_RETURN(const Demand demand, co_await stream_->NextDemand());
+    reads_->BeginBatch(demand.room);
+    co_return absl::OkStatus();
+  }
+  void WriteAnswer() {
     if (context_.moment != nullptr && !answer_.documents.empty()) {
       const uint64_t changes = context_.moment->state().changes;
       answer_.begins_moment = std::exchange(moment_of_answer_, changes) != changes;
     }
     last_answer_ = Now();
     stream_->Write(std::exchange(answer_, FoundPage()));
-    if (!reads_->IsBatchFull()) co_return co_await stream_->AwaitRoom();
-    TERRANE_CO_ASSIGN_OR_RETURN(const Demand demand, co_await stream_->NextDemand());
-    reads_->BeginBatch(demand.room);
-    co_return absl::OkStatus();
   }
   bool IsSilent() const { return Now() - last_answer_ > kSignOfLife; }
   Task<> ShowLife() {
@@ -306,6 +315,7 @@ class AggregateStatement {
   int64_t bytes_ = 0;
   int64_t first_batch_ = INT64_MAX;
   uint64_t moment_of_answer_ = 0;
+  int confirmations_left_ = 3;
   bool may_spill_ = false;
   bool has_given_results_ = false;
   bool has_merged_ = false;

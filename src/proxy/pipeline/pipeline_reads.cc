@@ -23,6 +23,8 @@ namespace {
 // The executor has few threads, which also resume held requests.
 constexpr std::chrono::milliseconds kPipelineTurn{20};
 constexpr int64_t kQuickInputBytes = 32 << 10;
+// A join may never need a shard that does not answer.
+constexpr std::chrono::milliseconds kPatienceWithConfirmation{500};
 
 int64_t InputBytesOf(const PackedStrings& page) {
   constexpr int64_t kBytesBeside = 128;  // the fixed cost of a page or document
@@ -226,6 +228,25 @@ Task<> PipelineReads::Continue() {
     if (pace_ && pace_->documents.left != pace_->documents.whole) pace_->documents.left = 0;
   }
   if (quick_bytes_ > 0 && !asked.empty() && !has_paused_) co_return absl::OkStatus();
+  co_return co_await OnExecutor(context_.environment().executor);
+}
+
+Task<> PipelineReads::ConfirmMomentOfJoin() {
+  const bool joins = known_.size() > known_.count("");
+  if (!joins || context_.moment == nullptr || context_.moment->state().is_over) co_return absl::OkStatus();
+  StatementContext statement = context_.statement;
+  const auto until = std::min<MonotonicTime>(context_.deadline(), statement.clock().Now() + kPatienceWithConfirmation);
+  for (const auto& [name, known] : known_) {
+    if (!known.has_answered || must_begin_again_) continue;
+    statement.collection = known.collection;
+    Query all{.read = context_.read};
+    TERRANE_CO_ASSIGN_OR_RETURN(all.keys, PlanFilter(known.collection->pattern, "", statement.NowMs()));
+    const auto deadline = [until] { return until; };
+    Search search(statement, std::move(all), {}, deadline, context_.moment);
+    const absl::StatusOr<bool> holds = co_await search.ConfirmMoment();
+    must_begin_again_ = !holds.value_or(true);
+  }
+  if (must_begin_again_) co_await Callback<bool>([&](auto then) { context_.moment->Advance(then); });
   co_return co_await OnExecutor(context_.environment().executor);
 }
 

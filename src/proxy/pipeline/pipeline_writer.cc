@@ -1,7 +1,9 @@
 #include "proxy/pipeline/pipeline_writer.h"
 
+#include "net/rpc/part_status.h"
 #include "proxy/adapters/api_writes.h"
 #include "proxy/transaction/step_owner.h"
+#include "proxy/write/new_document.h"
 
 namespace terrane::proxy {
 
@@ -56,7 +58,11 @@ Task<absl::StatusOr<std::vector<v1::BulkResult>>> PipelineWriter::RunOperations(
     TERRANE_CO_RETURN_IF_ERROR(co_await RunRequest(statement, bulk, &response));
     TERRANE_CO_RETURN_IF_ERROR(co_await context_.show_life());
     std::ignore = co_await OnExecutor(context_.environment().executor);  // a refusal ends only a flow that is left
-    for (v1::BulkResult& result : *response.mutable_results()) results.push_back(std::move(result));
+    for (int i = 0; i < response.results_size(); ++i) {
+      v1::BulkResult& result = results.emplace_back(std::move(*response.mutable_results(i)));
+      if (result.code() != 0 && !bulk.operations(i).insert().empty())
+        rpc::SetStatusOfPart(NameDuplicateId(rpc::StatusOfPart(result), bulk.operations(i).insert()), &result);
+    }
     if (response.next() == 0) co_return results;
     bulk.mutable_operations()->DeleteSubrange(0, response.next());
   }

@@ -64,6 +64,11 @@ class Search {
   Task<absl::StatusOr<WalkPage>> Next(Room room = {});
   // Whether no match after `place` has changed between the last page and the present moment.
   Task<absl::StatusOr<bool>> Confirm(Place place);
+  // For a search that has read nothing: whether the moment has every acknowledged change of a match.
+  Task<absl::StatusOr<bool>> ConfirmMoment() {
+    read_at_ = moment_->state();
+    return Confirm({});
+  }
   // Forgets what was read after `place`.
   void Rewind(Place place);
   // Forgets what was read ahead, unless it comes from a sort that has read all matches.
