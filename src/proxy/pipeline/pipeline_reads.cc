@@ -236,17 +236,21 @@ Task<> PipelineReads::ConfirmMomentOfJoin() {
   if (!joins || context_.moment == nullptr || context_.moment->state().is_over) co_return absl::OkStatus();
   StatementContext statement = context_.statement;
   const auto until = std::min<MonotonicTime>(context_.deadline(), statement.clock().Now() + kPatienceWithConfirmation);
+  bool holds = true;
   for (const auto& [name, known] : known_) {
-    if (!known.has_answered || must_begin_again_) continue;
+    if (!known.has_answered || !holds) continue;
     statement.collection = known.collection;
     Query all{.read = context_.read};
     TERRANE_CO_ASSIGN_OR_RETURN(all.keys, PlanFilter(known.collection->pattern, "", statement.NowMs()));
     const auto deadline = [until] { return until; };
     Search search(statement, std::move(all), {}, deadline, context_.moment);
-    const absl::StatusOr<bool> holds = co_await search.ConfirmMoment();
-    must_begin_again_ = !holds.value_or(true);
+    const absl::StatusOr<bool> confirmed = co_await search.ConfirmMoment();
+    holds = confirmed.value_or(true);
   }
-  if (must_begin_again_) co_await Callback<bool>([&](auto then) { context_.moment->Advance(then); });
+  Moment& moment = *context_.moment;
+  const uint64_t changes = moment.state().changes;
+  co_await Callback<bool>([&](auto then) { holds ? moment.Settle(then) : moment.Advance(then); });
+  must_begin_again_ = moment.state().changes != changes;
   co_return co_await OnExecutor(context_.environment().executor);
 }
 

@@ -23,7 +23,7 @@ void Moment::Renew() {
   const MutexLock lock(mutex_);
   time_ = latest_ = 0;
   ++changes_;
-  has_answer_ = false;
+  has_answer_ = has_passed_ = false;
   running_ = 0;
   known_until_.clear();
   began_ = clock_.Now();
@@ -32,24 +32,30 @@ void Moment::Renew() {
 
 void Moment::Advance(std::function<void(bool)> then) {
   MutexLock lock(mutex_);
-  advancing_.push_back(std::move(then));
+  has_passed_ = true;
+  lock.unlock();
+  Settle(std::move(then));
+}
+
+void Moment::Settle(std::function<void(bool)> then) {
+  MutexLock lock(mutex_);
+  waiting_.push_back(std::move(then));
   const uint64_t changes = changes_;
   const bool must_wait = running_ > 0;
   lock.unlock();
-  if (!must_wait) return EndAdvance(changes);
-  timer_.After(kPatienceWithRound, [self = shared_from_this(), changes] { self->EndAdvance(changes); });
+  if (!must_wait) return EndRound(changes);
+  timer_.After(kPatienceWithRound, [self = shared_from_this(), changes] { self->EndRound(changes); });
 }
 
-void Moment::EndAdvance(uint64_t changes) {
+void Moment::EndRound(uint64_t changes) {
   MutexLock lock(mutex_);
-  if (changes == changes_) {
+  if (waiting_.empty() || (changes != changes_ && running_ > 0)) return;
+  if (std::exchange(has_passed_, false)) {
     time_ = std::max(hybrid_.Next(), latest_);
     ++changes_;
     running_ = 0;
-  } else if (running_ > 0 || advancing_.empty()) {
-    return;
   }
-  const auto waiting = std::exchange(advancing_, {});
+  const auto waiting = std::exchange(waiting_, {});
   lock.unlock();
   for (const auto& then : waiting) then(true);
 }
@@ -80,15 +86,16 @@ absl::Status Moment::End(const std::string& shard, const Stamp& stamp, const v1:
   MutexLock lock(mutex_);
   if (stamp.changes == changes_) {
     --running_;
+    has_passed_ = has_passed_ || has_passed;
     if (times != nullptr) {
       known_until_.try_emplace(shard, times->applied());
       latest_ = std::max({latest_, times->moment(), times->applied()});
       worked_ = std::max(worked_, clock_.Now() - stamp.batch_began);
       if (!std::exchange(has_answer_, true) && time_ == 0) time_ = times->moment();
     }
-    const bool ends_round = running_ == 0 && !advancing_.empty();
+    const bool ends_round = running_ == 0 && !waiting_.empty();
     lock.unlock();
-    if (ends_round) EndAdvance(stamp.changes);
+    if (ends_round) EndRound(stamp.changes);
   }
   return has_passed ? MomentPassed() : absl::OkStatus();
 }

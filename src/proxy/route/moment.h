@@ -36,6 +36,8 @@ class Moment : public std::enable_shared_from_this<Moment> {
   void Renew();
   // After MomentPassed(): moves to a time that covers all answers. Calls `then` on any thread.
   void Advance(std::function<void(bool)> then);
+  // Waits for the running requests. Advances only if an answer has named a later time.
+  void Settle(std::function<void(bool)> then);
 
   struct State {
     uint64_t time = 0;     // 0: not chosen
@@ -58,7 +60,7 @@ class Moment : public std::enable_shared_from_this<Moment> {
 
  private:
   bool IsOver(MonotonicTime now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void EndAdvance(uint64_t changes);
+  void EndRound(uint64_t changes);
 
   HybridClock& hybrid_;
   const Clock& clock_;
@@ -68,11 +70,12 @@ class Moment : public std::enable_shared_from_this<Moment> {
   uint64_t latest_ ABSL_GUARDED_BY(mutex_) = 0;  // that a shard has named
   uint64_t changes_ ABSL_GUARDED_BY(mutex_) = 0;
   bool has_answer_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_passed_ ABSL_GUARDED_BY(mutex_) = false;
   int running_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::flat_hash_map<std::string, uint64_t> known_until_ ABSL_GUARDED_BY(mutex_);
   MonotonicTime began_ ABSL_GUARDED_BY(mutex_) = clock_.Now();
   MonotonicTime worked_ ABSL_GUARDED_BY(mutex_){};  // without the attempts that got no answer
-  std::vector<std::function<void(bool)>> advancing_ ABSL_GUARDED_BY(mutex_);
+  std::vector<std::function<void(bool)>> waiting_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::proxy
