@@ -5,6 +5,7 @@
 #include "net/rpc/transaction_errors.h"
 #include "simulation/moments/system_moments_clients.h"
 #include "simulation/system.h"
+#include "simulation/system_cursor.h"
 
 namespace terrane::simulation {
 namespace {
