@@ -31,7 +31,23 @@ std::vector<Fault> Faults() {
   return faults;
 }
 
+// A new follower serves neither reads nor moves until it knows that it is up to date.
+bool IsUpToDate(const std::string& endpoint) {
+  const auto stub = v1::ShardDocuments::NewStub(grpc::CreateChannel(endpoint, grpc::InsecureChannelCredentials()));
+  grpc::ClientContext context;
+  v1::ShardGetRequest request;
+  request.mutable_read()->set_mode(v1::FOLLOWER);
+  v1::ShardGetResponse response;
+  return stub->Get(&context, request, &response).error_code() != grpc::StatusCode::UNAVAILABLE;
+}
+
 TEST_F(ReplicatedMoveTest, TheLeaderOfTheSourceOnlyFeelsTheFence) {
+  for (const auto& [shard, replicas] : replicas_) {
+    for (const std::string& replica : replicas) {
+      const std::string endpoint = cluster_->Endpoint(replica);
+      ASSERT_TRUE(Await([&endpoint] { return IsUpToDate(endpoint); })) << replica;
+    }
+  }
   const auto registered = BeginMove();
   ASSERT_TRUE(registered.ok()) << registered.status();
   const Roles source = RolesOf(registered->source());
