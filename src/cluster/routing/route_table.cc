@@ -5,9 +5,10 @@ namespace terrane::routing {
 bool RouteTable::Apply(const v1::WatchEvent& event) {
   std::lock_guard lock(writing_);
   former_names_.Add(event);
-  if (Get()->revision().value() == 0 && event.has_name_changes())
-    first_name_changes_ = std::make_unique<const v1::RecentNameChanges>(event.name_changes());
-  return Publish(Get()->With(event));
+  name_changes_ = event.has_name_changes() ? &event.name_changes() : nullptr;
+  const bool has_changed = Publish(Get()->With(event));
+  name_changes_ = nullptr;
+  return has_changed;
 }
 
 bool RouteTable::Learn(const v1::Route& route) {

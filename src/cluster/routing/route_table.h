@@ -24,8 +24,8 @@ class RouteTable {
   // At least as new as the map.
   FormerNames& former_names() const { return former_names_; }
 
-  // For listeners: what the event of the first map has said. Null: it came from an older service.
-  const v1::RecentNameChanges* first_name_changes() const { return first_name_changes_.get(); }
+  // Only for listeners: what the event of the new map says. Null: nothing, or it came from an older service.
+  const v1::RecentNameChanges* name_changes() const { return name_changes_; }
 
   // Both return whether something has changed. By then the new map is published and the listeners have been called.
   bool Apply(const v1::WatchEvent& event);
@@ -40,7 +40,7 @@ class RouteTable {
 
   mutable FormerNames former_names_;
   std::mutex writing_;
-  std::unique_ptr<const v1::RecentNameChanges> first_name_changes_;
+  const v1::RecentNameChanges* name_changes_ = nullptr;
   std::vector<std::function<void(const std::shared_ptr<const ChunkMap>&)>> listeners_;
   std::atomic<std::shared_ptr<const ChunkMap>> map_;
 };

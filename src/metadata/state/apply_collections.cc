@@ -150,6 +150,7 @@ void Transition::NoteNameChange(const v1::Collection& collection, v1::NameChange
   change.set_hybrid_time(std::max(hybrid_time_, last + 1));
   change.set_collection_id(collection.id());
   change.set_name(collection.name());
+  AddNameChange(change, out_.delta.mutable_name_changes());
   changes.push_back(std::move(change));
   if (changes.size() <= kKeptNameChanges) return;
   state_.names_known_after_ = changes.front().hybrid_time();

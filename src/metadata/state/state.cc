@@ -348,13 +348,17 @@ v1::RecentNameChanges RecentOf(const std::deque<v1::NameChange>& changes, uint64
       recent.set_known_after(change.hybrid_time());
       continue;
     }
-    (*recent.mutable_last_change())[change.name()] = change.hybrid_time();
-    if (!change.renamed_to().empty()) (*recent.mutable_last_change())[change.renamed_to()] = change.hybrid_time();
+    AddNameChange(change, &recent);
   }
   return recent;
 }
 
 }  // namespace
+
+void AddNameChange(const v1::NameChange& change, v1::RecentNameChanges* recent) {
+  (*recent->mutable_last_change())[change.name()] = change.hybrid_time();
+  if (!change.renamed_to().empty()) (*recent->mutable_last_change())[change.renamed_to()] = change.hybrid_time();
+}
 
 v1::WatchEvent State::Routes() const {
   v1::WatchEvent event;

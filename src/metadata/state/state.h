@@ -53,6 +53,7 @@ std::string WasRemoved(std::string_view shard);
 inline constexpr size_t kRememberedRequests = 4096;
 inline constexpr size_t kKeptHistory = 500;
 inline constexpr size_t kKeptNameChanges = 10'000;
+void AddNameChange(const v1::NameChange& change, v1::RecentNameChanges* recent);
 inline constexpr size_t kKeptSchemaChanges = 2000;
 inline constexpr int64_t kDefaultMaxPauseMs = 2000;
 

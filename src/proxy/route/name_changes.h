@@ -19,35 +19,48 @@ namespace terrane::proxy {
 // Thread-safe.
 class NameChanges {
  public:
-  // `earlier`: the changes before the first map. It may be null.
-  void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now,
-                const v1::RecentNameChanges* earlier) {
+  // `told`: the changes that have led to this map, with the times of the metadata service. It may be null.
+  void OnRoutes(const std::shared_ptr<const routing::ChunkMap>& map, WallTime now, const v1::RecentNameChanges* told) {
     MutexLock lock(mutex_);
     const auto before = std::exchange(last_, map);
-    if (before == nullptr) Begin(now, earlier);
+    if (before == nullptr) Begin(now, told);
     if (before == nullptr || before->revision() == map->revision()) return;
     known_since_ = std::max<WallTime>(known_since_, now - 2 * kLongestSnapshotLifetime);
     if (changed_.size() > 2 * kept_) {
-      std::erase_if(changed_, [this](const auto& change)
-                                  ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { return change.second < known_since_; });
+      std::erase_if(changed_, [this](const auto& change) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+        return WallOfHybrid(change.second) < known_since_;
+      });
       kept_ = changed_.size();
     }
     for (const CollectionId id : before->DifferingFrom(*map)) {
       const std::string& name = before->FindCollection(id)->name;
       const routing::CollectionRoutes* const same = map->FindCollection(id);
       if (same != nullptr && same->name == name) continue;
-      changed_[name] = now;
-      if (same != nullptr) changed_[same->name] = now;
+      Note(name, HybridSpan(now));
+      if (same != nullptr) Note(same->name, HybridSpan(now));
     }
+    // A snapshot can be later than `now`, because its shard's clock is ahead. The command that changed the name has carried
+    // such a time to the metadata service.
+    if (told == nullptr) return;
+    for (const auto& [name, time] : told->last_change()) Note(name, time);
   }
 
-  bool MayHaveChangedAfter(std::string_view name, WallTime time) const {
+  // `time` is a hybrid time. `map` is the newest, which OnRoutes may not have got yet.
+  bool MayHaveChangedAfter(std::string_view name, uint64_t time, const routing::ChunkMap& map) const {
     MutexLock lock(mutex_);
+    if (last_ != nullptr && last_->revision() < map.revision()) {
+      const routing::CollectionRoutes* const now = map.FindCollection(name);
+      if (last_->FindCollection(name) != (now != nullptr ? last_->FindCollection(now->id) : nullptr)) return true;
+    }
     const auto change = changed_.find(name);
-    return time < (change != changed_.end() ? std::max(change->second, known_since_) : known_since_);
+    return WallOfHybrid(time) < known_since_ || (change != changed_.end() && time < change->second);
   }
 
  private:
+  void Note(const std::string& name, uint64_t time) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    changed_[name] = std::max(changed_[name], time);
+  }
+
   void Begin(WallTime now, const v1::RecentNameChanges* earlier) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     known_since_ = now;
     if (earlier == nullptr) return;
@@ -56,14 +69,14 @@ class NameChanges {
       return std::min<WallTime>(now, WallOfHybrid(time) + HybridClock::kMaxAhead);
     };
     known_since_ = std::max<WallTime>(at_latest(earlier->known_after()), now - 2 * kLongestSnapshotLifetime);
-    for (const auto& [name, time] : earlier->last_change()) changed_[name] = at_latest(time);
+    for (const auto& [name, time] : earlier->last_change()) Note(name, std::max(time, HybridSpan(at_latest(time))));
   }
 
   mutable Mutex mutex_;
   std::shared_ptr<const routing::ChunkMap> last_ ABSL_GUARDED_BY(mutex_);
   WallTime known_since_ ABSL_GUARDED_BY(mutex_){};
-  std::map<std::string, WallTime, std::less<>> changed_ ABSL_GUARDED_BY(mutex_);
-  size_t kept_ ABSL_GUARDED_BY(mutex_) = 0;  // by the last removal of old changes
+  std::map<std::string, uint64_t, std::less<>> changed_ ABSL_GUARDED_BY(mutex_);  // hybrid times
+  size_t kept_ ABSL_GUARDED_BY(mutex_) = 0;                                       // by the last removal of old changes
 };
 
 }  // namespace terrane::proxy

@@ -20,7 +20,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
     }
     holds_.OnRoutes(*map);
     name_changes_.OnRoutes(map, options_.hybrid != nullptr ? options_.hybrid->Present() : options_.clock->Wall(),
-                           table_.first_name_changes());
+                           table_.name_changes());
   });
   holds_.OnLongHold([refresher] { refresher->RefreshIfIdle(); });
   catalog_ = std::make_unique<Catalog>(&table_, refresher);

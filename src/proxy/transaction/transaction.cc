@@ -266,7 +266,7 @@ absl::Status Transaction::NoteOpened(std::string_view name,
   if (opened.ok() && missing_.contains(name)) missing_has_come_ = true;
   if (names_ == nullptr) {
     if (state_ == State::kOpen && time_ != 0 &&
-        environment_.name_changes->MayHaveChangedAfter(name, WallOfHybrid(time_))) {
+        environment_.name_changes->MayHaveChangedAfter(name, time_, *environment_.calls->table->Get())) {
       return rpc::SnapshotUnavailable(
           StrCat("its time is too long ago, or collection ", name, " was dropped, renamed or resharded since"));
     }

@@ -220,6 +220,19 @@ TEST_F(DriverTransactionsTest, ReadsAtTheTimeOfAnEarlierSnapshot) {
   EXPECT_THAT(at(*time), HasSubstr("dropped, renamed or resharded"));
 }
 
+TEST_F(DriverTransactionsTest, RefusesASnapshotFromBeforeADropWhenTheShardsClockIsAhead) {
+  Start({.shards = 1, .proxies = 2, .process_flags = {{"s1-a", {"--test-clock-offset=300ms"}}}});
+  Do(Setting(1, 111));
+  const std::string first = client_->Call("{'find': 'c', 'readConcern': {'level': 'snapshot'}}");
+  const auto time = document::FindField(first, "cursor.atClusterTime");
+  ASSERT_TRUE(time) << Json(first);
+  const std::string again = StrCat(
+      "{'find': 'c', 'readConcern': ", Json(Object("level", "snapshot").Append("atClusterTime", *time).Finish()), "}");
+  Do("{'drop': 'c'}");
+  for (const char* proxy : {"p1", "p2"})
+    EXPECT_THAT(WireClient(Address(proxy)).Run(again), HasSubstr("dropped, renamed or resharded")) << proxy;
+}
+
 TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsRenamedDuringTheFirstStatement) {
   Start({.shards = 1, .network = true});
   Fill(1);
