@@ -77,17 +77,17 @@ def see_their_changes_through_moves_and_failovers(site: Site) -> None:
             disturb()
             old, new = dice.sample(range(50), 2)
             before = sorted(model.items())
-            cursor = items.aggregate([{"$match": {"sku": {"$gte": 0}}}], session=session, batchSize=100)
-            following = items.find({"sku": {"$gte": 0}}, session=session, batch_size=100).sort("_id")
-            first_batch = [next(following) for _ in range(100)]
+            cursors = [items.aggregate([{"$match": {"sku": {"$gte": 0}}}, {"$sort": {"_id": 1}}], session=session, batchSize=100),
+                       items.find({"sku": {"$gte": 0}}, session=session, batch_size=100).sort("_id")]
+            first_batches = [[next(cursor) for _ in range(100)] for cursor in cursors]
             items.update_many({"sku": old}, {"$set": {"sku": new}}, session=session)
             model = {number: new if sku == old else sku for number, sku in model.items()}
             changed = {number: dice.randrange(50) for number in dice.sample(range(2200), 100)}
             items.bulk_write([UpdateOne({"_id": number}, {"$set": {"sku": sku}}, upsert=True) for number, sku in changed.items()],
                              session=session)
             model |= changed
-            assert sorted((item["_id"], item["sku"]) for item in cursor) == before, "a pipeline sees no later change"
-            assert [(item["_id"], item["sku"]) for item in [*first_batch, *following]] == before[:100] + sorted(model.items())[100:]
+            for first_batch, cursor in zip(first_batches, cursors):
+                assert [(item["_id"], item["sku"]) for item in [*first_batch, *cursor]] == before[:100] + sorted(model.items())[100:]
             found = [(item["sku"], item["_id"]) for item in items.find({"sku": {"$gt": 10}}, session=session).sort("sku", -1)]
             assert sorted(found) == sorted((sku, number) for number, sku in model.items() if sku > 10)
             assert found == sorted(found, key=itemgetter(0), reverse=True)

@@ -41,8 +41,13 @@ TEST_F(SeveralShardsTest, AbortsWhenTheProxyDiesBeforeTheCommit) {
   ASSERT_NO_FATAL_FAILURE(StopBeforeTheCommit());
   ASSERT_EQ(cluster_->processes().Restart("s2-a"), absl::OkStatus());
   EXPECT_TRUE(Await([&] { return IsLocked("t.b"); }));
-  EXPECT_EQ(CounterOf(*second_, "t.b"), 0);
+  // Only the dead shard knows whether the commit has happened, so a read of the locked document waits.
+  const auto read = [this](const char* filter) {
+    return second_->FindOne("t.b", Bson(filter), {.deadline = std::chrono::milliseconds(700)}).status();
+  };
+  EXPECT_FALSE(read(R"({"_id": 1})").ok());
   EXPECT_TRUE(second_->Insert("t.b", {Bson(R"({"_id": 2})")}).ok());
+  EXPECT_TRUE(Await([&] { return read(R"({"_id": 2})").ok(); }));
   StartProcess("s1-a");
   EXPECT_EQ(Increment(*second_, "t.b"), absl::OkStatus());
   StartProcess("p1");

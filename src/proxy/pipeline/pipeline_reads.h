@@ -44,8 +44,8 @@ class PipelineReads final : public query::FlowHost {
   // Call it after kWaiting, when more results are wanted. Reads the pages for which the flow waits, side by side. Ends on the
   // executor, unless the flow has little to do.
   Task<> Continue();
-  // Call it before the first results leave a flow that goes on. A join holds documents of one read while it waits for another,
-  // so no shard should name a later moment afterwards. Ends on the executor if it has asked shards.
+  // Call it before a pipeline sends a first batch that is not its last. A join holds documents of one read while it waits for
+  // another, so no shard should name a later moment afterwards. Ends on the executor if it has asked shards.
   Task<> ConfirmMomentOfJoin();
   // Results have left. From now on, a read whose moment has passed continues at a later one.
   void KeepResults() { may_begin_again_ = false; }

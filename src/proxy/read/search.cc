@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "document/value.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/resume_token.h"
@@ -105,8 +106,10 @@ void Search::Rewind(Place place) {
 }
 
 void Search::ReadAnew() {
-  if (is_sorted_whole_) return;
-  EndWalk();
+  // A sort by `_id` continues even if the shards have sorted all matches, because MongoDB reads that order from an index.
+  const bool is_by_id = !query_.sort.empty() && document::Fields(query_.sort).begin()->name == "_id";
+  if (is_sorted_whole_ && !is_by_id) return;
+  Rewind(place_);
   is_busy_ = true;
 }
 
