@@ -9,6 +9,15 @@
 #include "common/runtime/files_at_rest.h"
 
 namespace terrane::replication {
+namespace {
+
+uint64_t BytesOf(const PersistJob& job) {
+  uint64_t bytes = 0;
+  for (const raft::Entry& entry : job.entries) bytes += entry.data.size();
+  return bytes;
+}
+
+}  // namespace
 
 LogWriter::LogWriter(std::unique_ptr<LogFile> file, Clock* clock, uint64_t max_batch_bytes, Callbacks callbacks)
     : file_(std::move(file)), clock_(clock), max_batch_bytes_(max_batch_bytes), callbacks_(std::move(callbacks)) {
@@ -37,6 +46,7 @@ void LogWriter::Stop() {
 }
 
 void LogWriter::Push(PersistJob job) {
+  queued_bytes_ += BytesOf(job);
   {
     std::lock_guard lock(mutex_);
     jobs_.push_back(std::move(job));
@@ -72,7 +82,7 @@ std::vector<PersistJob> LogWriter::TakeJobs() {
   while (!jobs_.empty()) {
     PersistJob& next = jobs_.front();
     if (!taken.empty() && (next.snapshot || next.truncate_to || bytes >= max_batch_bytes_)) break;
-    for (const raft::Entry& entry : next.entries) bytes += entry.data.size();
+    bytes += BytesOf(next);
     taken.push_back(std::move(next));
     jobs_.pop_front();
   }
@@ -163,6 +173,7 @@ absl::Status LogWriter::Write(std::vector<PersistJob> jobs) {
   }
   NoteFile();
   callbacks_.synced(jobs.back().sequence, std::move(messages));
+  for (const PersistJob& job : jobs) queued_bytes_ -= BytesOf(job);
   return absl::OkStatus();
 }
 

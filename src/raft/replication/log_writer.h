@@ -74,6 +74,8 @@ class LogWriter {
   MonotonicTime write_began() const { return MonotonicTime(write_began_.load()); }
   // How long the last write took, or the current one has taken if that is longer.
   MonotonicTime Delay(MonotonicTime now) const;
+  // Size of the entries that were added but not written.
+  uint64_t queued_bytes() const { return queued_bytes_; }
   uint64_t batches() const { return batches_; }
   uint64_t entries() const { return entries_; }
   uint64_t bytes_written() const { return bytes_written_; }
@@ -109,6 +111,7 @@ class LogWriter {
   std::optional<std::chrono::steady_clock::time_point> pause_ends_;  // only for the thread
 
   std::atomic<int64_t> write_began_{0};
+  std::atomic<uint64_t> queued_bytes_{0};
   std::atomic<uint64_t> batches_{0}, entries_{0}, bytes_written_{0}, file_bytes_{0}, bytes_begun_{0}, segments_{0};
   std::atomic<int64_t> last_sync_{0};
   std::thread thread_;

@@ -4,6 +4,9 @@
 
 #include <atomic>
 
+#include "absl/cleanup/cleanup.h"
+#include "absl/synchronization/notification.h"
+#include "common/base/disk.h"
 #include "raft/replication/log_recovery.h"
 #include "support/replica_group.h"
 
@@ -59,6 +62,7 @@ class ReturnTest : public ::testing::Test {
   }
 
   uint64_t keep_for_members_ = 0;
+  std::function<uint64_t()> unflushed_bytes_;
   std::chrono::milliseconds check_pause_ = std::chrono::hours(1);
   std::atomic<uint64_t> copied_{0};
   std::atomic<uint64_t> sender_{0};
@@ -72,6 +76,7 @@ class ReturnTest : public ::testing::Test {
                                  options->keep_for_members_bytes = keep_for_members_;
                                  options->check_pause = check_pause_;
                                  options->disk_reserve_bytes = 1000;
+                                 options->unflushed_bytes = unflushed_bytes_;
                                  options->set_aside = {"/aside"};
                                }};
 };
@@ -101,6 +106,30 @@ TEST_F(ReturnTest, TheLogGivesWayWhenTheDiskFills) {
   EXPECT_GT(Of(leader_).log_bytes, 3'000'000U);
   group_[leader_].disk.SetSpace({.total_bytes = 1 << 30, .free_bytes = 1 << 20});
   EXPECT_TRUE(Await([&] { return Of(leader_).log_bytes <= 2 * kKeep; }));
+}
+
+TEST_F(ReturnTest, AFollowerCountsEntriesThatHaveNotReachedItsDisk) {
+  constexpr uint64_t kTotal = 100 << 20;
+  constexpr uint64_t kRoom = 2'000'000;
+  constexpr uint64_t kFree = DiskFloors(kTotal).entries + kRoom;
+  unflushed_bytes_ = [] { return 0; };
+  ASSERT_NO_FATAL_FAILURE(Begin());
+  auto& node = group_[away_];
+  node.disk.SetSpace({.total_bytes = kTotal, .free_bytes = kFree});
+  ASSERT_TRUE(Await([&] { return node.log->Condition().disk_free_bytes() == kFree; }));
+  const Position before = Of(away_).last;
+  {
+    const auto disk_continues = std::make_shared<absl::Notification>();
+    const absl::Cleanup release = [&] { disk_continues->Notify(); };
+    node.disk.SetSyncHook([disk_continues](const auto&) { disk_continues->WaitForNotification(); });
+    Write(100);
+    EXPECT_TRUE(Await([&] { return node.log->Condition().store_lacks_space(); }));
+    EXPECT_LE(Of(away_).last.value() - before.value(), kRoom / 2 / 50'000)
+        << "each needs room in the log and the store";
+  }
+  node.disk.SetSpace({.total_bytes = kTotal, .free_bytes = kTotal});
+  EXPECT_TRUE(group_.AwaitEqual(count_));
+  EXPECT_TRUE(Await([&] { return !node.log->Condition().store_lacks_space(); }));
 }
 
 TEST_F(ReturnTest, OneCopySurvivesMuchWritingAndPowerCutsOfBothSides) {

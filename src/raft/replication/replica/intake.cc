@@ -3,13 +3,28 @@
 #include <algorithm>
 #include <optional>
 #include <utility>
+#include <vector>
 
 #include "common/runtime/files_at_rest.h"
 
 namespace terrane::replication {
+namespace {
 
-Intake::Intake(SharedCore* shared, StartId start, const DiskGauge* disk, Inbox* inbox,
-               const CheckpointDownload* download, const StateHealth* health, BatchHandler* handler, ApplyThread* apply)
+// It leaves out the first entry of a term, which must pass so that a new leader can serve reads.
+std::optional<uint64_t> BytesOfData(const PeerBatch& batch) {
+  std::optional<uint64_t> bytes;
+  for (const raft::Message& message : batch.messages) {
+    for (const raft::Entry& entry : message.entries) {
+      if (entry.type == raft::EntryType::kNormal) bytes = bytes.value_or(0) + entry.data.size();
+    }
+  }
+  return bytes;
+}
+
+}  // namespace
+
+Intake::Intake(SharedCore* shared, StartId start, DiskGauge* disk, Inbox* inbox, const CheckpointDownload* download,
+               const StateHealth* health, BatchHandler* handler, ApplyThread* apply)
     : ReplicaPart(shared),
       start_(start),
       disk_(*disk),
@@ -31,7 +46,7 @@ bool Intake::TakeAtOnce(PeerBatch* batch) {
   if (!handler_.turn().try_lock()) return false;
   const MutexLock turn(handler_.turn(), std::adopt_lock);
   if (!held_.empty() || MustHold(*batch) || !inbox_.IsEmpty()) return false;
-  handler_.Handle(std::move(*batch));
+  Handle(std::move(*batch));
   return true;
 }
 
@@ -42,7 +57,7 @@ void Intake::TakeWaiting() {
     held_bytes_ -= InboxCostOf(held_.front());
     PeerBatch batch = std::move(held_.front());
     held_.pop_front();
-    handler_.Handle(std::move(batch));
+    Handle(std::move(batch));
   }
   for (PeerBatch& batch : batches) {
     if (LockOfThisMember() == MemberLock::kOfSecondary) {  // the leader repeats its offer
@@ -50,23 +65,27 @@ void Intake::TakeWaiting() {
                     [](const raft::Message& m) { return m.type == raft::MessageType::kInstallSnapshot; });
     }
     if (!held_.empty() || MustHold(batch)) Hold(&batch);
-    handler_.Handle(std::move(batch));
+    Handle(std::move(batch));
   }
   holding_ = !held_.empty();
   WakeIfHeldInVain();  // the state machine may have caught up since the check
 }
 
-// The first entry of a term passes, so that a new leader can serve reads.
-bool Intake::MustHold(const PeerBatch& batch) const {
-  const auto has_data = [](const raft::Message& message) {
-    return std::ranges::count(message.entries, raft::EntryType::kNormal, &raft::Entry::type) > 0;
-  };
-  return IsBehind() || (TakesNoData() && std::ranges::any_of(batch.messages, has_data));
+void Intake::Handle(PeerBatch batch) {
+  const uint64_t bytes = BytesOfData(batch).value_or(0);
+  handler_.Handle(std::move(batch));
+  disk_.NoteEntries(bytes);
 }
 
-bool Intake::TakesNoData() const {
+bool Intake::MustHold(const PeerBatch& batch) const {
+  if (IsBehind()) return true;
+  const std::optional<uint64_t> bytes = BytesOfData(batch);
+  return bytes && TakesNoData(disk_.HasRoomFor(*bytes));
+}
+
+bool Intake::TakesNoData(bool has_room) const {
   if (LockOfThisMember() == MemberLock::kOfSecondary) return true;
-  if (!disk_.IsNearlyFull()) return false;
+  if (has_room) return false;
   const MutexLock lock(mutex());
   return !download_.fetched();
 }
@@ -81,17 +100,23 @@ bool Intake::IsBehind() const {
   return (health_.IsLackingLocked() || !health_.held_up().empty()) && !download_.fetched();
 }
 
+// Each append waits alone, because a small disk may never have room for all at once.
 void Intake::Hold(PeerBatch* batch) {
-  PeerBatch held = *batch;
-  const auto is_append = [](const raft::Message& m) { return m.type == raft::MessageType::kAppend; };
-  std::erase_if(held.messages, [&](const raft::Message& m) { return !is_append(m); });
-  std::erase_if(batch->messages, is_append);
-  if (held.messages.empty()) return;
-  held.greeting = false;
-  const uint64_t cost = InboxCostOf(held);
-  if (held_bytes_ + cost > options_.max_inbox_bytes && !held_.empty()) return;  // Raft sends lost messages again
-  held_bytes_ += cost;
-  held_.push_back(std::move(held));
+  std::vector<raft::Message> others;
+  for (raft::Message& message : std::exchange(batch->messages, {})) {
+    if (message.type != raft::MessageType::kAppend) {
+      others.push_back(std::move(message));
+      continue;
+    }
+    PeerBatch held = *batch;
+    held.greeting = false;
+    held.messages.push_back(std::move(message));
+    const uint64_t cost = InboxCostOf(held);
+    if (held_bytes_ + cost > options_.max_inbox_bytes && !held_.empty()) continue;  // Raft sends lost messages again
+    held_bytes_ += cost;
+    held_.push_back(std::move(held));
+  }
+  batch->messages = std::move(others);
 }
 
 }  // namespace terrane::replication

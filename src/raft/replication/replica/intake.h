@@ -22,7 +22,7 @@ namespace terrane::replication {
 // Call its functions without the main mutex.
 class Intake : private ReplicaPart {
  public:
-  Intake(SharedCore* shared, StartId start, const DiskGauge* disk, Inbox* inbox, const CheckpointDownload* download,
+  Intake(SharedCore* shared, StartId start, DiskGauge* disk, Inbox* inbox, const CheckpointDownload* download,
          const StateHealth* health, BatchHandler* handler, ApplyThread* apply);
 
   // Handles the batch on the calling thread. False: the batch is unchanged, and must go to the inbox.
@@ -31,19 +31,20 @@ class Intake : private ReplicaPart {
   void TakeWaiting();
   // Wakes the loop if held appends need not wait any longer.
   void WakeIfHeldInVain() {
-    if (holding_ && !IsBehind() && !TakesNoData()) inbox_.Wake();
+    if (holding_ && !IsBehind() && !TakesNoData(!disk_.IsNearlyFull())) inbox_.Wake();
   }
   uint64_t held_bytes() const { return held_bytes_; }
 
  private:
+  void Handle(PeerBatch batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(handler_.turn());
   bool MustHold(const PeerBatch& batch) const ABSL_LOCKS_EXCLUDED(mutex());
   bool IsBehind() const ABSL_LOCKS_EXCLUDED(mutex());
-  bool TakesNoData() const ABSL_LOCKS_EXCLUDED(mutex());
+  bool TakesNoData(bool has_room) const ABSL_LOCKS_EXCLUDED(mutex());
   // Takes the appends out of the batch.
   void Hold(PeerBatch* batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(handler_.turn());
 
   const StartId start_;
-  const DiskGauge& disk_;
+  DiskGauge& disk_;
   Inbox& inbox_;
   const CheckpointDownload& download_;
   const StateHealth& health_;

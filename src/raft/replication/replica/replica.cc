@@ -101,6 +101,10 @@ void Replica::Start() {
   apply_.Start();
   writer_.Start();
   loader_.Start();
+  disk_.Start([this] {
+    const uint64_t unwritten = writer_.queued_bytes();
+    return DiskGauge::kCopiesOfEntry * unwritten + apply_.queued_bytes();
+  });
   if (options_.transport != nullptr) options_.transport->Start(this);
   {
     const MutexLock lock(mutex());
