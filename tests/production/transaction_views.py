@@ -276,6 +276,19 @@ def check_later_batches(app: Any) -> None:
         assert len(set(seen)) == len(seen) == 240
 
 
+def check_sort_beside_another_index(stock: Any) -> None:
+    """The index of the filter finds all matches quickly, but a small batch is quicker with the index of the sort."""
+    wide = {"sku": {"$gte": 0}}
+    for field in "n", "_id":
+        for begin in (lambda session, by: stock.find(wide, sort=[(by, 1)], batch_size=100, session=session),
+                      lambda session, by: stock.aggregate([{"$match": wide}, {"$sort": {by: 1}}], batchSize=100, session=session)):
+            with _begun(stock) as session:
+                cursor = begin(session, field)
+                first = next(cursor)
+                stock.update_many({}, {"$set": {"sold": True}}, session=session)
+                assert ["sold" in one for one in [first, *cursor]] == [False] * 100 + [True] * 1900, field
+
+
 def check_writes_of_others(app: Any) -> None:
     """Outside of transactions, for pipelines that a find could express."""
     unpaid = {"$match": {"paid": False}}
@@ -290,10 +303,15 @@ def check_writes_of_others(app: Any) -> None:
 def later_batches_show_own_writes(site: Site) -> None:
     cluster, app = _start(site)
     _fill_invoices(app)
+    app.stock.insert_many({"_id": n / 2, "sku": n % 70, "n": n * 7 % 2000} for n in range(2000))
+    for field in "sku", "n":
+        app.stock.create_index(field)
     for is_spread in False, True:
         if is_spread:
             _spread(cluster, app.invoices)
+            _spread(cluster, app.stock)
         check_later_batches(app)
+        check_sort_beside_another_index(app.stock)
         check_writes_of_others(app)
     app = _follow_0_1(cluster)
     assert _unpaid(app, _over_invoices(), 2) == _unpaid(app, {"find": "unpaid"}, 2) == 250

@@ -330,8 +330,8 @@ absl::StatusOr<Query> PipelineReads::QueryOf(const StatementContext& statement, 
 
 Room PipelineReads::RoomOfPage(Reading* reading) const {
   if (!pace_ || !reading->sorted || !reading->sorted->is_paced) return {};
-  if (std::exchange(reading->changes, pace_->changes) != pace_->changes && reading->batch != 0)
-    reading->search->ReadAnew();
+  const bool has_written = std::exchange(reading->changes, pace_->changes) != pace_->changes;
+  if (!pace_->only_finds && (has_written || reading->batch == 0)) reading->search->ReadAnew();
   if (std::exchange(reading->batch, pace_->batch) != pace_->batch) reading->documents = reading->bytes = 0;
   // Without a limit, the shards choose the size of a page.
   return {pace_->documents.whole == INT64_MAX ? INT64_MAX : pace_->documents.Next(reading->documents),

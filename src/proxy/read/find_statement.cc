@@ -99,6 +99,7 @@ absl::Status CheckName(const StatementContext& context, const std::string& name)
 Task<absl::StatusOr<FoundBatch>> ServeCursor(Search& search, const v1::FindRequest& request, FindStream& stream,
                                              Demand demand) {
   Budget::Share memory(demand.memory);
+  if (demand.reads_anew) search.ReadAnew();
   TERRANE_CO_ASSIGN_OR_RETURN(FoundBatch batch, co_await ReadBatch(search, &demand));
   for (bool is_first = true; !batch.is_last; is_first = false) {
     // The client takes long for such a batch, and the next one can be ready by then.

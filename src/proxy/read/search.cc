@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "document/value.h"
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
 #include "proxy/read/resume_token.h"
@@ -56,6 +55,14 @@ Task<absl::StatusOr<WalkPage>> Search::Next(Room room) {
     }
     if (!page.ok() || page->is_last) EndWalk();
     if (!page.ok() || page->no_order) co_return page;
+    // No index gives the order, so each part would sort all matches again. The shards must give all at once.
+    if (page->is_sorted_whole && left_of_walk_ > 0 && place_.token.empty() &&
+        (!page->is_last || std::ssize(page->documents) == left_of_walk_)) {
+      EndWalk();
+      lookup = {};
+      sorts_at_once_ = true;
+      continue;
+    }
     const Moment::State state = moment_ != nullptr ? moment_->state() : Moment::State{.is_over = true};
     if (begins) read_at_ = state;
     // Without a moment, another document may have taken the value between the two reads.
@@ -106,9 +113,7 @@ void Search::Rewind(Place place) {
 }
 
 void Search::ReadAnew() {
-  // A sort by `_id` continues even if the shards have sorted all matches, because MongoDB reads that order from an index.
-  const bool is_by_id = !query_.sort.empty() && document::Fields(query_.sort).begin()->name == "_id";
-  if (is_sorted_whole_ && !is_by_id) return;
+  if (is_sorted_whole_) return;
   Rewind(place_);
   is_busy_ = true;
 }
@@ -193,9 +198,9 @@ absl::Status Search::BeginWalk(const Lookup& lookup, const Room& room) {
   std::optional<FilterPlan> narrowed;
   if (lookup.is_known) lookup.Narrow(&narrowed.emplace(query_.keys));
   const FilterPlan& keys = narrowed ? *narrowed : query_.keys;
-  // Without an index, a sort must give all at once. One more document tells whether another batch follows.
+  // One more document tells whether another batch follows.
   const bool reads_part = room.documents < (is_busy_ ? INT64_MAX : kLeastBatchToReadAhead) &&
-                          (!query_.is_sorted || (is_busy_ && !place_.token.empty())) &&
+                          (!query_.is_sorted || (is_busy_ && !sorts_at_once_)) &&
                           (place_.limit == 0 || place_.limit > room.documents + 1);
   left_of_walk_ = reads_part ? room.documents + 1 : 0;
   const int64_t limit = reads_part ? left_of_walk_ : place_.limit;
@@ -238,7 +243,7 @@ absl::Status Search::BeginWalk(const Lookup& lookup, const Room& room) {
 // A token does not say how many documents are still to be skipped, or what was counted before it.
 void Search::Pass(WalkPage* page) {
   if (page->is_named || page->skips || query_.gives == Query::Gives::kCount) return;
-  is_sorted_whole_ = page->is_sorted_whole;
+  is_sorted_whole_ = page->is_sorted_whole && left_of_walk_ == 0;
   const int64_t given = std::ssize(page->documents);
   if (left_of_walk_ > 0 && given > 0 && (left_of_walk_ -= given) == 0) page->is_last = false;
   if (query_.is_sorted && page->sorted_token.empty()) return;

@@ -71,7 +71,8 @@ class Search {
   }
   // Forgets what was read after `place`.
   void Rewind(Place place);
-  // Forgets what was read ahead, unless it comes from a sort that has read all matches.
+  // Forgets what was read ahead, unless it comes from a sort that has read all matches. From now on, the shards plan for one
+  // batch, so they prefer an index that gives the order.
   void ReadAnew();
   // After WalkPage::no_order.
   void UseKeyOrder() { query_.is_sorted = false; }
@@ -109,6 +110,7 @@ class Search {
   Moment::State read_at_;       // no answer in the walk is earlier
   int64_t count_ = 0;
   bool is_sorted_whole_ = false;
+  bool sorts_at_once_ = false;
   bool is_busy_ = false;
 };
 
