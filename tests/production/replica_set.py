@@ -44,6 +44,8 @@ def poses_as_a_replica_set(site: Site) -> None:
         client.shop.c.insert_one({})
         assert client.admin.command("hello")["electionId"] > before["electionId"]
         cluster.run("cluster", "restart", names[primary[1]])
+        # The driver has no stream to the new process. It looks again only when it needs a secondary.
+        client.admin.command("ping", read_preference=pymongo.ReadPreference.SECONDARY)
     # A shard without followers answers these reads from its leader, so they see each acknowledged write.
     counted = client.shop.counted.with_options(read_preference=pymongo.ReadPreference.SECONDARY_PREFERRED)
     for number in range(50):
