@@ -22,6 +22,7 @@
 #include "storage/file_room.h"
 #include "storage/flush_hook.h"
 #include "storage/memtable_filler.h"
+#include "storage/part_rewriter.h"
 #include "storage/read_errors.h"
 
 namespace terrane::storage {
@@ -278,6 +279,8 @@ rocksdb::ColumnFamilyOptions FamilyOptions(Family family, const StoreOptions& op
     case Family::kState:
       break;
   }
+  if (family == Family::kIndexes) cf.compaction_filter_factory = FilterOfDroppedEntries();
+  cf.periodic_compaction_seconds = 0;  // with a filter, RocksDB would rewrite all files each month
   cf.table_factory.reset(rocksdb::NewBlockBasedTableFactory(table));
   return cf;
 }

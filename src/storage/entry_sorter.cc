@@ -203,11 +203,11 @@ absl::Status EntrySorter::Next() {
   return absl::OkStatus();
 }
 
-EntrySorter::Entry EntrySorter::entry() const {
-  const std::string_view parts = current_.substr(1, current_.size() - 1 - kSizesOfRecord);
-  const size_t values = LoadRaw<uint32_t>(&current_[current_.size() - kSizesOfRecord]);
-  const size_t shard_key = LoadRaw<uint32_t>(&current_[current_.size() - sizeof(uint32_t)]);
-  return {static_cast<uint8_t>(current_[0]), parts.substr(0, values), parts.substr(values, shard_key),
+EntrySorter::Entry EntrySorter::EntryOf(std::string_view record) {
+  const std::string_view parts = record.substr(1, record.size() - 1 - kSizesOfRecord);
+  const size_t values = LoadRaw<uint32_t>(&record[record.size() - kSizesOfRecord]);
+  const size_t shard_key = LoadRaw<uint32_t>(&record[record.size() - sizeof(uint32_t)]);
+  return {static_cast<uint8_t>(record[0]), parts.substr(0, values), parts.substr(values, shard_key),
           parts.substr(values + shard_key)};
 }
 

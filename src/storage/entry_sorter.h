@@ -39,7 +39,10 @@ class EntrySorter {
 
   bool Valid() const { return !current_.empty(); }
   // Valid until Next.
-  Entry entry() const;
+  Entry entry() const { return EntryOf(current_); }
+  // The same as one string. Such strings have the order of their entries.
+  std::string_view record() const { return current_; }
+  static Entry EntryOf(std::string_view record);
   absl::Status Next();
 
  private:

@@ -92,6 +92,35 @@ absl::StatusOr<std::vector<CopyOnDisk>> CopiesOnDisk(const Database& database) {
   return copies;
 }
 
+std::vector<std::string> FileBorders(const Database& database, const RawRange& range, int pieces,
+                                     uint64_t least_bytes) {
+  if (pieces < 2 || EstimateRange(database, Family::kDocuments, range) < 2 * least_bytes) return {};
+  rocksdb::ColumnFamilyMetaData tree;
+  database.db()->GetColumnFamilyMetaData(database.handle(Family::kDocuments), &tree);
+  std::vector<std::pair<std::string_view, uint64_t>> files;  // first key and size
+  uint64_t rest = 0;
+  for (const rocksdb::LevelMetaData& level : tree.levels) {
+    for (const rocksdb::SstFileMetaData& file : level.files) {
+      if (file.smallestkey < range.min || (range.max && file.smallestkey >= *range.max)) continue;
+      files.emplace_back(file.smallestkey, file.size);
+      rest += file.size;
+    }
+  }
+  std::ranges::sort(files);
+  const uint64_t piece_bytes = std::max(least_bytes, rest / static_cast<uint64_t>(pieces));
+  std::vector<std::string> borders;
+  uint64_t bytes = 0;
+  for (const auto& [key, size] : files) {
+    if (bytes >= piece_bytes && 2 * rest >= least_bytes && std::ssize(borders) + 1 < pieces) {
+      borders.emplace_back(key);
+      bytes = 0;
+    }
+    bytes += size;
+    rest -= size;
+  }
+  return borders;
+}
+
 absl::StatusOr<std::string> FindMiddleKey(DocumentCursor& documents, const KeyRange& range) {
   struct Sample {
     uint64_t bytes_before;

@@ -15,6 +15,8 @@ absl::StatusOr<DiskUsage> AskDisk(const StoreOptions& options);
 void FillStatistics(const Database& database, StoreStatistics* statistics);
 absl::StatusOr<std::vector<CopyOnDisk>> CopiesOnDisk(const Database& database);
 uint64_t EstimateRange(const Database& database, Family family, const RawRange& range);
+// The first keys of some files of documents inside the range, for Store::CutKeys.
+std::vector<std::string> FileBorders(const Database& database, const RawRange& range, int pieces, uint64_t least_bytes);
 absl::StatusOr<std::string> FindMiddleKey(DocumentCursor& documents, const KeyRange& range);
 
 }  // namespace terrane::storage

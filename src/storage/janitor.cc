@@ -5,10 +5,21 @@
 #include "common/base/status.h"
 #include "storage/copy_partitioner.h"
 #include "storage/inspect.h"
+#include "storage/part_rewriter.h"
 #include "storage/range_iterator.h"
 
 namespace terrane::storage {
 namespace {
+
+// A deletion is as much work as copying so many bytes.
+constexpr int64_t kBytesForADeletion = 400;
+
+// UINT64_MAX: there is no view.
+uint64_t SequenceOfOldestView(const Database& database) {
+  uint64_t sequence = 0;
+  database.db()->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &sequence);
+  return sequence != 0 ? sequence : UINT64_MAX;
+}
 
 // Deletes keys in batches.
 class Deleter {
@@ -82,11 +93,25 @@ Janitor::~Janitor() {
 void Janitor::Schedule(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done,
                        bool keeps_retries) {
   if (!range) references_->Close(copy);
+  const uint64_t sequence = database_()->db()->GetLatestSequenceNumber();
   {
     std::lock_guard lock(mutex_);
-    waiting_.push_back({copy, std::move(range), std::move(done), ++scheduled_, Clock::System()->Now(), keeps_retries});
+    waiting_.push_back(
+        {copy, std::move(range), std::move(done), ++scheduled_, Clock::System()->Now(), keeps_retries, sequence});
   }
   changed_.notify_all();
+}
+
+void Janitor::ExpectMore(CopyId copy, bool expected) {
+  std::lock_guard lock(mutex_);
+  expected ? void(more_expected_.insert(copy)) : void(more_expected_.erase(copy));
+}
+
+void Janitor::SetPace(Store::RemovalPace pace) {
+  ends_pace_ = true;
+  std::lock_guard lock(pace_mutex_);
+  governed_ = std::move(pace);
+  ends_pace_ = false;
 }
 
 void Janitor::Wake() {
@@ -115,50 +140,66 @@ bool Janitor::Interrupted() const {
   return stop_ || forget_;
 }
 
-bool Janitor::Pause(CopyId copy) {
+bool Janitor::Pause(CopyId copy, std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
-  if (changed_.wait_for(lock, pace_.pause, [this] { return stop_ || forget_; })) return false;
+  if (changed_.wait_for(lock, time, [this] { return stop_ || forget_; })) return false;
   return std::ranges::none_of(waiting_, [copy](const Drop& drop) { return drop.copy == copy && !drop.range; });
 }
 
+bool Janitor::Worked(CopyId copy, int64_t bytes) {
+  {
+    std::lock_guard lock(pace_mutex_);
+    if (governed_) governed_(bytes, [this] { return ends_pace_ || Interrupted(); });
+  }
+  return Pause(copy, std::chrono::milliseconds(0));
+}
+
 bool Janitor::MeasureParts(std::unique_lock<std::mutex>* lock) {
-  constexpr uint64_t kSmallCopyBytes = 16 << 20;
-  constexpr uint64_t kBytesForASecond = 4 << 20;
-  constexpr std::chrono::seconds kLongestPatience(600);
-  const auto fresh = std::ranges::find_if(waiting_, [](const Drop& drop) { return drop.range && !drop.patience; });
+  const auto fresh = std::ranges::find_if(waiting_, [](const Drop& drop) { return drop.range && !drop.bytes; });
   if (fresh == waiting_.end()) return false;
   const uint64_t number = fresh->number;
   const RawRange whole = CopyRange(fresh->copy);
   const RawRange part = DocumentRange(fresh->copy, fresh->range.value_or(KeyRange()));
   lock->unlock();
   const uint64_t copy_bytes = EstimateRange(*database_(), Family::kDocuments, whole);
-  const bool waits =
-      copy_bytes > kSmallCopyBytes && EstimateRange(*database_(), Family::kDocuments, part) < copy_bytes / 4;
+  const uint64_t bytes = EstimateRange(*database_(), Family::kDocuments, part);
   lock->lock();
-  if (const auto drop = std::ranges::find(waiting_, number, &Drop::number); drop != waiting_.end())
-    drop->patience = std::min(std::chrono::seconds(waits ? copy_bytes / kBytesForASecond : 0), kLongestPatience);
+  if (const auto drop = std::ranges::find(waiting_, number, &Drop::number); drop != waiting_.end()) {
+    drop->bytes = bytes;
+    drop->copy_bytes = copy_bytes;
+  }
   return true;
 }
 
-bool Janitor::IsDue(const Drop& drop, bool is_short_of_space) const {
+bool Janitor::IsDue(const Drop& drop, const Circumstances& now) const {
+  constexpr uint64_t kSmallCopyBytes = 16 << 20;
+  constexpr uint64_t kBytesForASecond = 4 << 20;
+  constexpr std::chrono::seconds kLongestPatience(600);
   constexpr std::chrono::hours kLongestWait(1);
-  MonotonicTime last = drop.scheduled;
+  const Drop* last = &drop;
+  uint64_t bytes = 0;
   for (const Drop& other : waiting_) {
     if (other.copy != drop.copy) continue;
     // Do not drop a whole copy while it is in use: deleting its files ignores snapshots, so cursors would skip
-    // documents (trap T34). A part of a copy is deleted key by key, which respects snapshots.
+    // documents (trap T34).
     if (!other.range) return references_->Free(drop.copy);
-    last = std::max(last, other.scheduled);
+    if (other.number > last->number) last = &other;
+    bytes += other.bytes.value_or(0);
   }
-  const MonotonicTime now = Clock::System()->Now();
-  return is_short_of_space || now - last >= drop.patience.value_or(kLongestWait) ||
-         now - drop.scheduled >= kLongestWait;
+  const MonotonicTime time = Clock::System()->Now();
+  if (time - drop.scheduled >= kLongestWait) return true;
+  if (!last->bytes || (bytes >= pace_.least_file_drop_bytes && now.oldest_view < last->sequence)) return false;
+  const bool waits =
+      last->copy_bytes > kSmallCopyBytes && (bytes < last->copy_bytes / 4 || more_expected_.contains(drop.copy));
+  const auto patience = std::min(std::chrono::seconds(last->copy_bytes / kBytesForASecond), kLongestPatience);
+  return !waits || now.is_short_of_space || time - last->scheduled >= patience;
 }
 
-std::vector<Janitor::Drop> Janitor::TakeRunnable(bool is_short_of_space) {
-  const auto due = std::ranges::find_if(waiting_, [&](const Drop& drop) { return IsDue(drop, is_short_of_space); });
+std::vector<Janitor::Drop> Janitor::TakeRunnable(const Circumstances& now) {
+  const auto due = std::ranges::find_if(waiting_, [&](const Drop& drop) { return IsDue(drop, now); });
   if (due == waiting_.end()) return {};
   const CopyId copy = due->copy;
+  more_expected_.erase(copy);
   const auto taken =
       std::stable_partition(waiting_.begin(), waiting_.end(), [copy](const Drop& drop) { return drop.copy != copy; });
   std::vector<Drop> drops(std::make_move_iterator(taken), std::make_move_iterator(waiting_.end()));
@@ -168,14 +209,9 @@ std::vector<Janitor::Drop> Janitor::TakeRunnable(bool is_short_of_space) {
 }
 
 void Janitor::Remove(std::vector<Drop> drops) {
-  std::vector<KeyRange> ranges;
-  for (const Drop& drop : drops) {
-    if (drop.range) ranges.push_back(*drop.range);
-  }
   Drop& first = drops.front();
   first.keeps_retries = std::ranges::all_of(drops, [](const Drop& drop) { return drop.range || drop.keeps_retries; });
-  const absl::Status status =
-      first.range ? DropParts(*database_(), first.copy, std::move(ranges)) : DropWhole(*database_(), first);
+  const absl::Status status = first.range ? DropParts(*database_(), drops) : DropWhole(*database_(), first);
   if (Interrupted()) return;
   if (first.range && absl::IsCancelled(status)) {  // the rest of the copy has followed
     std::lock_guard lock(mutex_);
@@ -192,12 +228,13 @@ void Janitor::Run() {
   std::unique_lock lock(mutex_);
   while (!stop_) {
     if (MeasureParts(&lock)) continue;
-    std::vector<Drop> drops = TakeRunnable(/*is_short_of_space=*/false);
+    std::vector<Drop> drops = TakeRunnable({});
     if (drops.empty() && !waiting_.empty()) {
       lock.unlock();
-      const bool is_short_of_space = pace_.is_short_of_space();
+      const Circumstances now{pace_.is_short_of_space(), SequenceOfOldestView(*database_())};
       lock.lock();
-      drops = TakeRunnable(is_short_of_space);
+      if (MeasureParts(&lock)) continue;
+      drops = TakeRunnable(now);
     }
     if (drops.empty()) {
       if (!stop_) waiting_.empty() ? changed_.wait(lock) : void(changed_.wait_for(lock, kBetweenLooksAtParts));
@@ -235,6 +272,15 @@ absl::Status Janitor::FlushFor(const Database& database, const Drop& drop) {
   return absl::OkStatus();
 }
 
+absl::Status Janitor::DropRange(Database& database, Family family, const RawRange& range, rocksdb::WriteBatch* rest) {
+  const std::string end = range.max.value_or(std::string(64, '\xff'));
+  TERRANE_RETURN_IF_ERROR(database.DropFiles(family, range.min, end));
+  // The remaining keys are in memtables, at level 0, or in files that contain other keys too.
+  const RangeIterator left(database, family, range);
+  if (left.Valid()) rest->DeleteRange(database.handle(family), range.min, end);
+  return left.status();
+}
+
 absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   const CopyId copy = drop.copy;
   RawRange range = CopyRange(copy);
@@ -247,18 +293,25 @@ absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   rocksdb::WriteBatch rest;
   for (Family family : kCopyFamilies) {
     if (drop.keeps_retries && family == Family::kRetries) continue;
-    TERRANE_RETURN_IF_ERROR(database.DropFiles(family, range.min, end));
-    // Delete the remaining keys: those in memtables, at level 0, or in files that contain other copies too.
-    RangeIterator left(database, family, range);
-    if (left.Valid()) rest.DeleteRange(database.handle(family), range.min, end);
-    TERRANE_RETURN_IF_ERROR(left.status());
+    TERRANE_RETURN_IF_ERROR(DropRange(database, family, range, &rest));
   }
   if (rest.Count() == 0) return absl::OkStatus();
   return database.Write(&rest, StrCat("dropping copy ", copy.value()));
 }
 
-absl::Status Janitor::DropParts(Database& database, CopyId copy, std::vector<KeyRange> ranges) {
-  Deleter deleter(database, pace_.batch_keys, [this, copy] { return Pause(copy); });
+absl::Status Janitor::DropParts(Database& database, const std::vector<Drop>& parts) {
+  const CopyId copy = parts.front().copy;
+  const Drop& last = *std::ranges::max_element(parts, {}, &Drop::number);
+  std::vector<KeyRange> ranges;
+  uint64_t bytes = 0;
+  for (const Drop& part : parts) {
+    ranges.push_back(part.range.value_or(KeyRange()));
+    bytes += part.bytes.value_or(0);
+  }
+  const bool by_files = bytes >= pace_.least_file_drop_bytes && SequenceOfOldestView(database) >= last.sequence;
+  Deleter deleter(database, pace_.batch_keys, [this, copy] {
+    return Worked(copy, static_cast<int64_t>(pace_.batch_keys) * kBytesForADeletion) && Pause(copy, pace_.pause);
+  });
   std::ranges::sort(ranges, {}, &KeyRange::min);
   const auto is_dropped = [&ranges](std::string_view shard_key) {
     const auto next = std::ranges::partition_point(ranges, [&](const KeyRange& one) { return one.min <= shard_key; });
@@ -270,12 +323,20 @@ absl::Status Janitor::DropParts(Database& database, CopyId copy, std::vector<Key
     return RangeIterator(database, family, std::move(raw), options);
   };
 
+  // Files are changed durably at once. So the entries that allow this must be durable first.
+  if (by_files) TERRANE_RETURN_IF_ERROR(FlushFor(database, last));
+  // For a smaller share, the deletions are less work than writing all other entries again.
+  if (constexpr uint64_t kLeastShare = 16; by_files && bytes >= last.copy_bytes / kLeastShare) {
+    const DroppedEntries dropped{copy, is_dropped, [this, copy](int64_t read) { return Worked(copy, read); }};
+    TERRANE_RETURN_IF_ERROR(RewriteIndexFiles(database, dropped, pace_.table_file_bytes));
+  }
   // The index entries of these ranges are spread over the whole index, so look at all entries of the copy (trap T62:
   // otherwise they would stay). Delete them first, so that no entry ever points to a missing document.
   RangeIterator entries = iterate(Family::kIndexes, CopyRange(copy));
   for (size_t visited = 1; entries.Valid(); entries.Next(), ++visited) {
-    constexpr size_t kEntriesBetweenPauses = 100'000;
-    if (visited % kEntriesBetweenPauses == 0 && !Pause(copy))
+    constexpr size_t kEntriesOfAStep = 16'000;
+    constexpr int64_t kBytesForAStep = 256 << 10;
+    if (visited % kEntriesOfAStep == 0 && !Worked(copy, kBytesForAStep))
       return absl::CancelledError("the removal was interrupted");
     std::optional<IndexKeyParts> parts = ParseIndexKey(entries.key());
     if (!parts || !is_dropped(parts->shard_key)) continue;
@@ -295,6 +356,7 @@ absl::Status Janitor::DropParts(Database& database, CopyId copy, std::vector<Key
       TERRANE_RETURN_IF_ERROR(deleter.WriteIfFull());
     }
     TERRANE_RETURN_IF_ERROR(retries.status());
+    if (by_files) continue;
 
     RangeIterator documents = iterate(Family::kDocuments, DocumentRange(copy, range));
     for (; documents.Valid(); documents.Next()) {
@@ -303,7 +365,16 @@ absl::Status Janitor::DropParts(Database& database, CopyId copy, std::vector<Key
     }
     TERRANE_RETURN_IF_ERROR(documents.status());
   }
-  return deleter.Write();
+  TERRANE_RETURN_IF_ERROR(deleter.Write());
+  if (!by_files) return absl::OkStatus();
+  rocksdb::WriteBatch rest;
+  for (size_t i = 0; i < ranges.size(); ++i) {
+    // A file may lie across the border of two parts.
+    KeyRange joined = ranges[i];
+    while (i + 1 < ranges.size() && joined.max == ranges[i + 1].min) joined.max = ranges[++i].max;
+    TERRANE_RETURN_IF_ERROR(DropRange(database, Family::kDocuments, DocumentRange(copy, joined), &rest));
+  }
+  return database.Write(&rest, "removing a part of a copy");
 }
 
 }  // namespace terrane::storage

@@ -44,7 +44,8 @@ class StoreImpl : public Store {
         database_(database),
         references_(std::make_shared<CopyReferenceTable>([this] { janitor_.Wake(); })),
         janitor_(references_, [this] { return Present(); },
-                 {options_.drop_batch_keys, options_.drop_pause, [this] { return IsShortOfSpace(); }}) {}
+                 {options_.drop_batch_keys, options_.drop_pause, options_.least_file_drop_bytes,
+                  options_.table_file_bytes, [this] { return IsShortOfSpace(); }}) {}
 
   ~StoreImpl() override {
     Interrupt();
@@ -298,6 +299,10 @@ class StoreImpl : public Store {
     janitor_.Schedule(copy, std::move(range), std::move(done));
   }
 
+  void ExpectMoreDrops(CopyId copy, bool expected) override { janitor_.ExpectMore(copy, expected); }
+
+  void PaceRemovals(const RemovalPace& pace) override { janitor_.SetPace(pace); }
+
   void ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) override {
     janitor_.Schedule(copy, std::nullopt, std::move(done), /*keeps_retries=*/true);
   }
@@ -362,6 +367,20 @@ class StoreImpl : public Store {
 
   uint64_t EstimateBytes(CopyId copy, const KeyRange& range) const override {
     return EstimateRange(*Present(), Family::kDocuments, DocumentRange(copy, range));
+  }
+
+  absl::StatusOr<std::vector<std::string>> CutKeys(CopyId copy, const KeyRange& range, int pieces,
+                                                   uint64_t least_bytes) override {
+    TERRANE_ASSIGN_OR_RETURN(const std::shared_ptr<const ReadView> view, Store::View(copy));
+    std::vector<std::string> cuts;
+    for (const std::string& border : FileBorders(*Present(), DocumentRange(copy, range), pieces, least_bytes)) {
+      // A file may begin among the documents of one shard key, or with a deletion.
+      const auto next = view->Documents(copy, {border.substr(CopyPrefix(copy).size()), range.max}, /*for_scan=*/true);
+      TERRANE_RETURN_IF_ERROR(next->status());
+      if (next->Valid() && next->shard_key() > (cuts.empty() ? range.min : cuts.back()))
+        cuts.emplace_back(next->shard_key());
+    }
+    return cuts;
   }
 
   absl::StatusOr<std::string> MiddleKey(CopyId copy, const KeyRange& range) override {

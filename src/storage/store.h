@@ -71,9 +71,10 @@ struct StoreOptions {
   // Writes are refused if there is less free space than this. 0: 2 % of the disk, at least 256 MiB (or a quarter of a
   // smaller disk) and at most 1 GiB.
   uint64_t disk_reserve_bytes = 0;
-  // Copies are removed key by key in batches of this size, with pauses between them.
+  // Parts of a copy with less than `least_file_drop_bytes` are removed key by key, in batches of this size with pauses between.
   size_t drop_batch_keys = 2000;
   std::chrono::milliseconds drop_pause{5};
+  uint64_t least_file_drop_bytes = 16 << 20;
   // Memory for sorting the second index of a segment's retry records.
   size_t segment_sort_bytes = 32 << 20;
   // Called at most once, on any thread, for the first I/O error in the background. Null: logs the error and ends the
@@ -243,11 +244,17 @@ class Store {
   // remembered after a restart: call it again for everything that the state names. May be repeated. Thread-safe.
   //
   // For a whole copy there are no new references from now on. Its files are removed when the last reference is
-  // released, in much less than a second whatever their size. A part of a copy is removed key by key with
-  // pauses, together with its index entries and the second index of its retry records (trap T62: otherwise they would
-  // return to life if the data came back). Open views do not see the removal. A small part of a large copy first waits
-  // for further parts, so that they share the pass over its indexes (janitor.h).
+  // released, in much less than a second whatever their size. A part of a copy is removed together with its index entries
+  // and the second index of its retry records (trap T62: otherwise they would return to life if the data came back). Open
+  // views do not see the removal. A part of a large copy may first wait for further parts, so that they share the pass over
+  // its indexes (janitor.h).
   virtual void ScheduleDrop(CopyId copy, std::optional<KeyRange> range, std::function<void(absl::Status)> done) = 0;
+  // Says whether other parts of the copy are about to leave too. Call it before ScheduleDrop of a part.
+  virtual void ExpectMoreDrops(CopyId /*copy*/, bool /*expected*/) {}
+  // The removal of parts calls `pace` after each small piece of work, with the bytes whose copying would be as much work. It
+  // may wait until `stopped` returns true. Null ends the calls, and waits for a running one.
+  using RemovalPace = std::function<void(int64_t bytes, const std::function<bool()>& stopped)>;
+  virtual void PaceRemovals(const RemovalPace& /*pace*/) {}
   // The same for a whole copy, but its retry records stay until a ScheduleDrop. Read them with CopyReferences::ForRetries.
   virtual void ScheduleDropOfDocuments(CopyId copy, std::function<void(absl::Status)> done) = 0;
 
@@ -275,6 +282,12 @@ class Store {
   virtual uint64_t EstimateBytes(CopyId copy, const KeyRange& range) const = 0;
   // Estimated size of one index of the copy.
   virtual uint64_t EstimateIndexBytes(CopyId, uint32_t /*index*/) const { return 0; }
+  // Ascending shard keys inside the range that divide its documents into at most `pieces` similar ones, of about `least_bytes`
+  // on disk or more. It looks only at the borders of files, so it is quick, and a small range gets none. Blocks on the disk.
+  virtual absl::StatusOr<std::vector<std::string>> CutKeys(CopyId /*copy*/, const KeyRange& /*range*/, int /*pieces*/,
+                                                           uint64_t /*least_bytes*/) {
+    return std::vector<std::string>();
+  }
   // A shard key near the middle of the range's data. There are documents before it and from it on. kFailedPrecondition:
   // the range contains only one shard key, or none.
   virtual absl::StatusOr<std::string> MiddleKey(CopyId copy, const KeyRange& range) = 0;

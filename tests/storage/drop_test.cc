@@ -65,6 +65,83 @@ TEST_F(DropTest, SmallPartsOfALargeCopyWaitForEachOther) {
   EXPECT_EQ(entries, 80);
 }
 
+class LargePartTest : public DropTest {
+ protected:
+  static constexpr uint64_t kDocuments = 6000;
+
+  // 60 MB in files of 1 MB.
+  void SetUp() override {
+    DropTest::SetUp();
+    options_.disk_usage = [] { return DiskUsage{.total_bytes = 10'000ULL << 20, .free_bytes = 9000ULL << 20}; };
+    ASSERT_NO_FATAL_FAILURE(Open());
+    Random random(1);
+    std::string noise(10'000, ' ');
+    for (uint64_t from = 0; from < kDocuments; from += 100) {
+      const auto writer = *store_->NewSegment(kCopy, "m1-a1");
+      for (uint64_t n = from; n < from + 100; ++n) {
+        for (char& byte : noise) byte = static_cast<char>(random.Next());
+        ASSERT_OK(writer->AddDocument(Key(n), "id", noise));
+      }
+      ASSERT_OK(store_->Ingest(writer->Finish()->files));
+    }
+    const auto index = *store_->NewSegment(kCopy, "b1");
+    for (uint64_t n = 0; n < kDocuments; ++n) ASSERT_OK(index->AddIndexEntry(7, Key(n), Key(n * 7 % kDocuments), "id"));
+    ASSERT_OK(store_->Ingest(index->Finish()->files));
+    Fill(kCopy, 2990, 3010);
+    Fill(kNeighbour, 0, 100);
+  }
+  int Entries(CopyId copy, uint32_t index) {
+    int entries = 0;
+    for (const auto entry = View(copy)->IndexEntries(copy, index, KeyRange()); entry->Valid(); entry->Next()) ++entries;
+    return entries;
+  }
+};
+
+TEST_F(LargePartTest, GoesByFilesWithItsIndexEntries) {
+  std::atomic<int64_t> work = 0;
+  options_.drop_batch_keys = 50;
+  ASSERT_NO_FATAL_FAILURE(Open());
+  store_->PaceRemovals([&work](int64_t, const std::function<bool()>&) { ++work; });
+  const uint64_t before = store_->Statistics().bytes_on_disk;
+  ASSERT_OK(Drop(kCopy, KeyRange{Key(50), Key(3000)}));
+  EXPECT_LT(store_->Statistics().bytes_on_disk, before * 55 / 100);
+  EXPECT_LT(work, 5) << "it has deleted key by key";
+  for (int start = 0; start < 2; ++start) {
+    EXPECT_EQ(Count(kCopy), 3050);
+    EXPECT_EQ(Entries(kCopy, 7), 3050);
+    EXPECT_EQ(Entries(kCopy, 1), 10);
+    EXPECT_EQ(Entries(kNeighbour, 1), 100);
+    EXPECT_EQ(View(kCopy)->FindRetry(std::span(&kCopy, 1), kSession, 2999)->size(), 0U);
+    ASSERT_NO_FATAL_FAILURE(Open());
+  }
+}
+
+TEST_F(LargePartTest, T34_WaitsForOlderViews) {
+  auto older = View(kCopy);
+  Fill(kNeighbour, 100, 101);  // as the entry that drops the part
+  std::promise<absl::Status> dropped;
+  std::future<absl::Status> done = dropped.get_future();
+  store_->ScheduleDrop(kCopy, KeyRange{"", Key(3000)},
+                       [&](absl::Status status) { dropped.set_value(std::move(status)); });
+  ASSERT_OK(Drop(kNeighbour));  // asked for later: the other one has had its turn
+  EXPECT_TRUE(older->GetDocument(kCopy, Key(1500), "id")->has_value());
+  EXPECT_EQ(Count(kCopy), kDocuments);
+  const auto newer = View(kCopy);
+  older.reset();
+  ASSERT_OK(done.get());
+  EXPECT_EQ(Count(kCopy), 3000);
+}
+
+TEST_F(LargePartTest, WaitsForPartsThatAreExpected) {
+  store_->ExpectMoreDrops(kCopy, true);
+  store_->ScheduleDrop(kCopy, KeyRange{"", Key(3000)}, nullptr);
+  ASSERT_OK(Drop(kNeighbour));
+  EXPECT_EQ(Count(kCopy), kDocuments);
+  store_->ExpectMoreDrops(kCopy, false);
+  ASSERT_OK(Drop(kCopy, KeyRange{Key(3000), Key(3010)}));
+  EXPECT_EQ(Count(kCopy), 2990);
+}
+
 TEST_F(DropTest, ATinyCopyGoesWithoutAFlush) {
   ASSERT_NO_FATAL_FAILURE(Open());
   for (CopyId copy : {CopyId(6), kCopy, kNeighbour}) Fill(copy, 0, 10);

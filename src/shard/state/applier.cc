@@ -261,6 +261,10 @@ void Applier::ScheduleDrops() {
       std::lock_guard lock(finished->mutex);
       finished->done.emplace_back(copy, range);
     };
+    const auto is_leaving = [](const OwnedChunk* chunk) {
+      return chunk->move.id.value() != 0 && chunk->state != ChunkState::kImporting && !chunk->import;
+    };
+    if (!whole) store_->ExpectMoreDrops(copy, std::ranges::any_of(ownership_.OfCopy(copy), is_leaving));
     keeps_retries ? store_->ScheduleDropOfDocuments(copy, std::move(done))
                   : store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range), std::move(done));
   }

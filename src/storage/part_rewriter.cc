@@ -1,0 +1,95 @@
+#include "storage/part_rewriter.h"
+
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/cleanup/cleanup.h"
+#include "common/base/status.h"
+#include "storage/compaction_room.h"
+#include "storage/database.h"
+#include "storage/file_room.h"
+#include "storage/keys.h"
+
+namespace terrane::storage {
+namespace {
+
+// RocksDB runs CompactFiles on the calling thread.
+struct Rewrite {
+  const DroppedEntries& dropped;
+  int64_t unreported_bytes = 0;
+  bool is_cancelled = false;
+};
+thread_local Rewrite* rewrite_of_thread = nullptr;
+
+class EntryFilter final : public rocksdb::CompactionFilter {
+ public:
+  explicit EntryFilter(Rewrite* rewrite) : rewrite_(*rewrite) {}
+  const char* Name() const override { return "TerraneDroppedEntries"; }
+
+  bool Filter(int /*level*/, const rocksdb::Slice& key, const rocksdb::Slice& /*value*/, std::string* /*new_value*/,
+              bool* /*value_changed*/) const override {
+    constexpr int64_t kBytesOfAStep = 256 << 10;
+    rewrite_.unreported_bytes += static_cast<int64_t>(key.size());
+    if (rewrite_.unreported_bytes >= kBytesOfAStep && !rewrite_.is_cancelled)
+      rewrite_.is_cancelled = !rewrite_.dropped.worked(std::exchange(rewrite_.unreported_bytes, 0));
+    const std::optional<IndexKeyParts> parts = ParseIndexKey(key.ToStringView());
+    return parts && parts->copy == rewrite_.dropped.copy && rewrite_.dropped.is_dropped(parts->shard_key);
+  }
+
+ private:
+  Rewrite& rewrite_;
+};
+
+class EntryFilters final : public rocksdb::CompactionFilterFactory {
+ public:
+  const char* Name() const override { return "TerraneDroppedEntries"; }
+  std::unique_ptr<rocksdb::CompactionFilter> CreateCompactionFilter(
+      const rocksdb::CompactionFilter::Context&) override {
+    return rewrite_of_thread != nullptr ? std::make_unique<EntryFilter>(rewrite_of_thread) : nullptr;
+  }
+};
+
+// By name, with their levels. The last level comes first, so that the entries above it need not leave a deletion behind.
+std::vector<std::pair<std::string, int>> IndexFilesOf(const Database& database, CopyId copy) {
+  const RawRange range = CopyRange(copy);
+  rocksdb::ColumnFamilyMetaData tree;
+  database.db()->GetColumnFamilyMetaData(database.handle(Family::kIndexes), &tree);
+  std::vector<std::pair<std::string, int>> files;
+  for (auto level = tree.levels.rbegin(); level != tree.levels.rend() && level->level > 0; ++level) {
+    for (const rocksdb::SstFileMetaData& file : level->files) {
+      if (file.largestkey >= range.min && (!range.max || file.smallestkey < *range.max))
+        files.emplace_back(file.name, level->level);
+    }
+  }
+  return files;
+}
+
+}  // namespace
+
+std::shared_ptr<rocksdb::CompactionFilterFactory> FilterOfDroppedEntries() {
+  return std::make_shared<EntryFilters>();
+}
+
+absl::Status RewriteIndexFiles(const Database& database, const DroppedEntries& dropped, uint64_t file_bytes) {
+  Rewrite rewrite{dropped};
+  rewrite_of_thread = &rewrite;
+  const absl::Cleanup end = [] { rewrite_of_thread = nullptr; };
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // as the family says
+  options.output_file_size_limit = file_bytes;
+  options.max_subcompactions = 1;
+  for (const auto& [name, level] : IndexFilesOf(database, dropped.copy)) {
+    TERRANE_RETURN_IF_ERROR(database.fatal().Refusal());
+    const rocksdb::Status status =
+        database.db()->CompactFiles(options, database.handle(Family::kIndexes), {name}, level);
+    if (rewrite.is_cancelled) return absl::CancelledError("the removal was interrupted");
+    const bool is_left_out = status.IsAborted() || status.IsInvalidArgument() || status.IsCompactionTooLarge() ||
+                             FileRoom::HasRefused(status);
+    if (!is_left_out) TERRANE_RETURN_IF_ERROR(FromRocks(status, "rewriting a file of indexes"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace terrane::storage
