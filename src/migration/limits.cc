@@ -18,7 +18,18 @@ Limits ReadLimits(const std::function<std::string(const std::string&)>& setting)
           .shard_mb_per_s = number(kShardRateSetting, 0),
           .cluster_mb_per_s = number(kClusterRateSetting, 0),
           .least_mb_per_s = setting(kGovernorSetting) == "off" ? 0 : number(kLeastRateSetting, kUsual.least_mb_per_s),
+          .least_mb_per_s_per_core = setting(kLeastRateSetting).empty() ? kUsual.least_mb_per_s_per_core : 0,
+          .added_latency_ms =
+              setting(kAddedLatencySetting) == "0" ? 0 : number(kAddedLatencySetting, kUsual.added_latency_ms),
           .give_up = std::chrono::seconds(number(kGiveUpSetting, kUsual.give_up.count()))};
+}
+
+v1::MovePace GovernedPace(const Limits& limits) {
+  v1::MovePace pace;
+  pace.set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
+  pace.set_least_mb_per_s_per_core(static_cast<double>(limits.least_mb_per_s_per_core));
+  pace.set_added_latency_ms(static_cast<double>(limits.added_latency_ms));
+  return pace;
 }
 
 void MoveCounts::Add(const std::string& source, const std::string& target) {
@@ -50,8 +61,7 @@ std::string WhyNotAdmitted(const Limits& limits, const v1::Migration& record, co
 }
 
 v1::MovePace PaceOf(const Limits& limits, const v1::Migration& record, const MoveCounts& copying) {
-  v1::MovePace pace;
-  pace.set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
+  v1::MovePace pace = GovernedPace(limits);
   const auto share = [&](int64_t limit, int64_t moves) {
     const double part = static_cast<double>(limit) / static_cast<double>(std::max<int64_t>(moves, 1));
     if (limit > 0 && (pace.most_mb_per_s() == 0 || part < pace.most_mb_per_s())) pace.set_most_mb_per_s(part);

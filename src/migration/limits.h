@@ -8,6 +8,7 @@
 #include <string>
 #include <string_view>
 
+#include "common/limits/pace_limits.h"
 #include "terrane/v1/shard.pb.h"
 
 namespace terrane::migration {
@@ -18,6 +19,7 @@ inline constexpr char kShardRateSetting[] = "migration.mb_per_s_per_shard";
 inline constexpr char kClusterRateSetting[] = "migration.mb_per_s_in_cluster";
 inline constexpr char kGovernorSetting[] = "migration.governor";
 inline constexpr char kLeastRateSetting[] = "migration.least_mb_per_s";
+inline constexpr char kAddedLatencySetting[] = "migration.added_latency_ms";
 inline constexpr char kGiveUpSetting[] = "migration.give_up_seconds";
 
 struct Limits {
@@ -25,12 +27,17 @@ struct Limits {
   int64_t moves_in_cluster = 64;
   int64_t shard_mb_per_s = 0;  // 0: no limit, like the next one
   int64_t cluster_mb_per_s = 0;
-  int64_t least_mb_per_s = 30;  // 0: the governor is off
+  int64_t least_mb_per_s = kUsualLeastMbPerSecond;                 // 0: the governor is off
+  int64_t least_mb_per_s_per_core = kUsualLeastMbPerSecondOfCore;  // 0: an operator has set the least rate
+  int64_t added_latency_ms = kUsualAddedLatencyMs;
   std::chrono::seconds give_up{600};
 };
 
 // `setting` returns "" for the default.
 Limits ReadLimits(const std::function<std::string(const std::string&)>& setting);
+
+// For all work that the governor paces: moves, index builds and reshardings.
+v1::MovePace GovernedPace(const Limits& limits);
 
 // Counts moves, for each shard and for the cluster.
 class MoveCounts {

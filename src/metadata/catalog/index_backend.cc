@@ -183,7 +183,7 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
     v1::SetIndexesStep step = IndexesStep(collection, copy.second);
     const migration::Limits limits =
         migration::ReadLimits([this](const std::string& name) { return node_->Setting(name); });
-    step.mutable_pace()->set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
+    *step.mutable_pace() = migration::GovernedPace(limits);
     node_->shards().Send(
         copy.first, std::move(step), kSetIndexesTimeout,
         [self = weak_from_this(), id = collection.id(), copy,

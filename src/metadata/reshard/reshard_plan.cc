@@ -10,9 +10,8 @@ v1::MovePace PaceOfSenders(const migration::Limits& limits, size_t senders, size
   int64_t together = limits.shard_mb_per_s * static_cast<int64_t>(std::min(senders, receivers));
   if (together == 0 || (limits.cluster_mb_per_s > 0 && limits.cluster_mb_per_s < together))
     together = limits.cluster_mb_per_s;
-  v1::MovePace pace;
+  v1::MovePace pace = migration::GovernedPace(limits);
   pace.set_most_mb_per_s(static_cast<double>(together) / static_cast<double>(std::max<size_t>(senders, 1)));
-  pace.set_least_mb_per_s(static_cast<double>(limits.least_mb_per_s));
   return pace;
 }
 

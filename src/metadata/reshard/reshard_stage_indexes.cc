@@ -17,14 +17,14 @@ constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(100);
 absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
   if (calls_.memory().indexed == record_.id()) return "";
   const MonotonicTime began = calls_.Now();
-  const auto least_mb_per_s = static_cast<double>(LimitsOfMoves().least_mb_per_s);
+  const v1::MovePace pace = migration::GovernedPace(LimitsOfMoves());
   Questions builds, definitions;
   node_.Read([&](const State& state) {
     const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
     if (target == nullptr || target->record.indexes().empty()) return;
     for (const auto& [min, chunk] : target->chunks) {
       v1::SetIndexesStep step = IndexesStep(target->record, chunk.copy_id());
-      step.mutable_pace()->set_least_mb_per_s(least_mb_per_s);
+      *step.mutable_pace() = pace;
       builds.push_back({chunk.shard(), BuildStepBefore(step)});
       definitions.push_back({chunk.shard(), std::move(step)});
     }

@@ -1,7 +1,8 @@
-// Decides how fast the moves of one shard may read and write. Pure.
+// Decides how fast the moves of one replica may read and write. Pure.
 //
-// The moves pause for a moment in each second. The governor compares the latencies of requests during those pauses with
-// the latencies in between. So it sees its own effect, and does not blame the moves for a busy hour.
+// An operator states how much time moves may add to slow requests. While requests are slower than that, the moves pause for a
+// moment in each second. The governor compares the latencies during those pauses with the latencies in between. So it sees
+// its own effect, and does not blame the moves for a busy hour.
 #pragma once
 
 #include <cstdint>
@@ -23,19 +24,27 @@ class Governor {
     bool compaction_lags = false;
     bool space_is_low = false;
   };
+  struct Goal {
+    double extra_us = 0;  // that the moves may add to the 99th percentile
+    double least_mb_per_s = 0;
+  };
 
-  // `least`: no budget is smaller.
-  void Update(const Cycle& cycle, double least);
+  void Update(const Cycle& cycle, const Goal& goal);
 
-  // For all moves together; 0: no limit, and no pauses.
+  // For all moves together; 0: no limit.
   double mb_per_s() const { return budget_; }
+  // Whether the next cycle should end with a pause.
+  bool wants_pause() const { return wants_pause_; }
+  // For people; empty: the budget does not hold the moves back.
   std::string_view reason() const { return reason_; }
 
  private:
-  // Whether requests take clearly longer while the moves work.
-  bool Disturbs(const Cycle& cycle);
+  // The part of the allowed delay that the moves cause. Above 1, they miss the goal. 1: it is not known yet.
+  double Delay(const Cycle& cycle, double extra_us);
 
   double budget_ = 0;
+  bool wants_pause_ = false;
+  bool has_slowed_down_ = false;  // until then, the budget may double in a cycle
   std::string_view reason_;
   // Moving averages of a high percentile; 0: not measured yet.
   double quiet_us_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <thread>
 
+#include "common/limits/pace_limits.h"
+#include "common/runtime/machine_cores.h"
 #include "migration/transfer/background.h"
 
 namespace terrane::shard {
@@ -18,6 +20,10 @@ constexpr int64_t kLeastBytesForAPause = 1 << 20;
 // After a longer silence, the other shard would give up the call. The rate limiter keeps the rest of the debt.
 constexpr milliseconds kLongestSleep(10'000);
 
+double LeastRateOf(const v1::MovePace& pace) {
+  return std::max(pace.least_mb_per_s(), pace.least_mb_per_s_per_core() * CoresForThisProcess());
+}
+
 }  // namespace
 
 bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped) {
@@ -30,7 +36,14 @@ bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped) {
   return true;
 }
 
-void Pacer::Measure(MonotonicTime now, bool pausing, double least) {
+Pacer::Pacer(Histogram* latencies, std::function<Health()> health)
+    : latencies_(*latencies), health_(std::move(health)) {
+  last_pace_.set_least_mb_per_s(kUsualLeastMbPerSecond);
+  last_pace_.set_least_mb_per_s_per_core(kUsualLeastMbPerSecondOfCore);
+  last_pace_.set_added_latency_ms(kUsualAddedLatencyMs);
+}
+
+void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
   // The moves have rested, so there is nothing to compare. Only the number of requests counts.
   const bool rested = now - std::exchange(last_work_, now) > kCycle;
   const bool was_pausing = std::exchange(pausing_, pausing && !rested);
@@ -44,6 +57,11 @@ void Pacer::Measure(MonotonicTime now, bool pausing, double least) {
   }
   const double seconds = std::max(std::chrono::duration<double>(now - began_).count(), 1e-3);
   last_health_ = health_();
+  needs_relief_ = core_use_.AreRequestsShortOfCores(now) || last_health_.disk_fills;
+  if (pace.urgent()) {
+    latencies_.Reset();
+    busy_us_.Reset();
+  }
   governor_.Update({.quiet_us = &latencies_,
                     .busy_us = &busy_us_,
                     .seconds = seconds,
@@ -51,7 +69,7 @@ void Pacer::Measure(MonotonicTime now, bool pausing, double least) {
                     .replicas_lag = last_health_.replicas_lag,
                     .compaction_lags = last_health_.compaction_lags && imports_,
                     .space_is_low = last_health_.space_is_low && imports_},
-                   least);
+                   {.extra_us = 1000 * pace.added_latency_ms(), .least_mb_per_s = LeastRateOf(pace)});
   latencies_.Reset();
   busy_us_.Reset();
   began_ = now;
@@ -60,28 +78,42 @@ void Pacer::Measure(MonotonicTime now, bool pausing, double least) {
 }
 
 std::string_view Pacer::Pace(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
-  const std::string_view reason = pace.least_mb_per_s() > 0 ? Wait(bytes, side, pace, stopped) : "";
-  PreferIdleCores(!reason.empty());
+  const auto [is_limited, reason] = Wait(bytes, side, pace, stopped);
+  PreferIdleCores(is_limited && !pace.urgent());
   return reason;
 }
 
-std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
+v1::MovePace Pacer::UsualPace() {
+  const MutexLock lock(mutex_);
+  v1::MovePace pace;
+  pace.set_least_mb_per_s(last_pace_.least_mb_per_s());
+  pace.set_least_mb_per_s_per_core(last_pace_.least_mb_per_s_per_core());
+  pace.set_added_latency_ms(last_pace_.added_latency_ms());
+  return pace;
+}
+
+std::pair<bool, std::string_view> Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace,
+                                              const std::function<bool()>& stopped) {
+  const std::chrono::nanoseconds worked = CoreUse::TimeOfThreadSinceLastCall();
   MutexLock lock(mutex_);
+  last_pace_ = pace;
+  if (pace.least_mb_per_s() == 0) return {false, ""};
+  core_use_.NoteBackground(worked);
   const MonotonicTime now = Clock::System()->Now();
   const milliseconds in_cycle = Clock::System()->Wall() % kCycle;
   bytes_ += bytes;
   imports_ = imports_ || side == Side::kTarget;
-  Measure(now, in_cycle < kPause && governor_.mb_per_s() > 0 && bytes_ >= kLeastBytesForAPause, pace.least_mb_per_s());
+  Measure(now, in_cycle < kPause && governor_.wants_pause() && bytes_ >= kLeastBytesForAPause, pace);
   // A slow move keeps the source's oplog on its disk for longer.
-  if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return "";
-  const double rate = std::max(governor_.mb_per_s(), pace.least_mb_per_s());
+  if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return {false, ""};
+  const double rate = std::max(governor_.mb_per_s(), LeastRateOf(pace));
   const MonotonicTime until =
       std::max<MonotonicTime>(limiter_.Take(bytes, rate * 1e6, now).end, pausing_ ? now + kPause - in_cycle : now);
   last_work_ = until;
   const std::string_view reason = governor_.reason();
   lock.unlock();
   SleepUntil(until, stopped);
-  return reason;
+  return {true, reason};
 }
 
 }  // namespace terrane::shard

@@ -5,11 +5,13 @@
 #include <atomic>
 #include <functional>
 #include <string_view>
+#include <utility>
 
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
 #include "common/base/mutex.h"
 #include "common/base/rate_limiter.h"
+#include "migration/transfer/core_use.h"
 #include "migration/transfer/governor.h"
 #include "terrane/v1/shard.pb.h"
 
@@ -28,27 +30,37 @@ class Pacer {
     bool replicas_lag = false;
     bool compaction_lags = false;
     bool space_is_low = false;
+    bool disk_fills = false;  // earlier than space_is_low
   };
   enum class Side { kSource, kTarget };
   // Hashing costs about half as much as copying.
   static constexpr int64_t kHashedForOneCopied = 2;
 
   // `latencies` gets the durations of all requests; this object resets it. `health` is called once a second.
-  Pacer(Histogram* latencies, std::function<Health()> health) : latencies_(*latencies), health_(std::move(health)) {}
+  Pacer(Histogram* latencies, std::function<Health()> health);
 
   // Call it after each small piece of work, on a thread whose priority may be lowered (background.h). Returns why it is slowed down, for people; empty: it is not.
   std::string_view Pace(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
                         const std::function<bool()>& stopped);
+  // For work that has no pace of its own, such as a removal after a move. It has the settings of the last paced work.
+  terrane::v1::MovePace UsualPace();
+  // Whether the replica should get rid of chunks even if that delays requests, as of the last cycle.
+  bool NeedsRelief() const { return needs_relief_; }
 
  private:
-  std::string_view Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
-                        const std::function<bool()>& stopped);
-  void Measure(MonotonicTime now, bool pausing, double least) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Returns whether there is a budget, and its reason.
+  std::pair<bool, std::string_view> Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
+                                         const std::function<bool()>& stopped);
+  void Measure(MonotonicTime now, bool pausing, const terrane::v1::MovePace& pace)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   Histogram& latencies_;
   const std::function<Health()> health_;
 
+  std::atomic<bool> needs_relief_{false};
+
   Mutex mutex_;
+  terrane::v1::MovePace last_pace_ ABSL_GUARDED_BY(mutex_);
   Governor governor_ ABSL_GUARDED_BY(mutex_);
   RateLimiter limiter_ ABSL_GUARDED_BY(mutex_){kMoveBurst};
   Health last_health_ ABSL_GUARDED_BY(mutex_);
@@ -59,6 +71,7 @@ class Pacer {
   bool pausing_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime last_work_ ABSL_GUARDED_BY(mutex_){0};
   Histogram busy_us_ ABSL_GUARDED_BY(mutex_);
+  CoreUse core_use_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace terrane::shard

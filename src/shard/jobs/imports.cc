@@ -44,6 +44,7 @@ Pacer::Health HealthOf(const Core& core) {
   health.compaction_lags = store.compaction_debt_bytes > kCompactionDebt || store.compaction_lag > 0;
   const absl::StatusOr<storage::DiskUsage> disk = core.store->Disk();
   health.space_is_low = disk.ok() && disk->free_bytes < 3 * disk->reserve_bytes;
+  health.disk_fills = disk.ok() && (health.space_is_low || disk->free_bytes < disk->total_bytes / 10);
   return health;
 }
 

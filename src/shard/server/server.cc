@@ -97,7 +97,7 @@ class ShardServerImpl final : public ShardServer {
          }},
         {[this] { return OpenHost(); }, [this] { replica_.Stop(); }},
         {[this] { return MakeFiles(); }, [this] { transfers_.files()->Stop(); }},
-        {[this] { return MakeImports(); }, [this] { transfers_.imports()->Stop(); }},
+        {[this] { return MakeImports(); }, [this] { transfers_.StopImports(); }},
         {[this] { return WatchSpace(); },
          [this] {
            if (space_peers_) space_peers_->Stop();

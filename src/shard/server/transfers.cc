@@ -4,6 +4,7 @@
 #include <string_view>
 #include <utility>
 
+#include "migration/transfer/background.h"
 #include "net/rpc/distances.h"
 #include "shard/jobs/imports.h"
 #include "shard/state/indexes.h"
@@ -45,6 +46,11 @@ void Transfers::MakeImports(const LocalReplica* replica, rpc::ChannelPool* pool)
   };
   options.host.peers = [replica] { return replica->ConnectPeers(); };
   pacer_ = std::make_unique<Pacer>(&host->core().counts->paced_us, [host] { return HealthOf(host->core()); });
+  store_ = &host->store();
+  store_->PaceRemovals([pacer = pacer_.get()](int64_t bytes, const std::function<bool()>& stopped) {
+    YieldToRequests();
+    pacer->Pace(bytes, Pacer::Side::kSource, pacer->UsualPace(), stopped);
+  });
   options.host.pacer = host->mutable_core()->pacer = pacer_.get();
   options.host.replay = std::bind_front(&ReadPath::Replay, &host->reads());
   options.host.shard = host->core().shard;
@@ -53,6 +59,11 @@ void Transfers::MakeImports(const LocalReplica* replica, rpc::ChannelPool* pool)
     return applier->history().IsBehindImport(chunk.collection, chunk.range, applier->IndexesOf(chunk.copy).get());
   };
   imports_ = std::make_unique<ImportManager>(std::move(options));
+}
+
+void Transfers::StopImports() {
+  imports_->Stop();
+  store_->PaceRemovals(nullptr);
 }
 
 }  // namespace terrane::shard

@@ -21,6 +21,7 @@ class Transfers {
   void MakeFiles(const LocalReplica* replica, std::function<std::string()> endpoint);
   // `pool` has the channels to the sources of moves.
   void MakeImports(const LocalReplica* replica, rpc::ChannelPool* pool);
+  void StopImports();
 
   SegmentFiles* files() const { return files_.get(); }
   Pacer* pacer() const { return pacer_.get(); }
@@ -29,6 +30,7 @@ class Transfers {
  private:
   std::unique_ptr<SegmentFiles> files_;
   std::unique_ptr<Pacer> pacer_;
+  storage::Store* store_ = nullptr;  // whose removals it paces
   std::unique_ptr<ImportManager> imports_;
 };
 

@@ -18,6 +18,7 @@ struct ModelledShard {
   double free_mb_per_s = 0;
   double us_per_mb = 0;
   bool space_is_low = false;
+  double extra_us = 0;
 
   void Run(Governor* governor, int seconds) const {
     for (int second = 0; second < seconds; ++second) {
@@ -25,11 +26,12 @@ struct ModelledShard {
       Histogram quiet;
       Histogram busy;
       for (int i = 0; i < requests; ++i) {
-        const bool paused = i % 8 == 0;
+        const bool paused = governor->wants_pause() && i % 8 == 0;
         (paused ? quiet : busy)
             .Record(static_cast<uint64_t>(usual_us + (paused ? 0 : std::max(0.0, rate - free_mb_per_s) * us_per_mb)));
       }
-      governor->Update({.quiet_us = &quiet, .busy_us = &busy, .mb_per_s = rate, .space_is_low = space_is_low}, kLeast);
+      governor->Update({.quiet_us = &quiet, .busy_us = &busy, .mb_per_s = rate, .space_is_low = space_is_low},
+                       {extra_us, kLeast});
     }
   }
 };
@@ -51,6 +53,31 @@ TEST(GovernorTest, StaysNearTheRateThatRequestsDoNotFeel) {
     EXPECT_GT(governor.mb_per_s(), 25);
     EXPECT_LT(governor.mb_per_s(), 110);
   }
+}
+
+TEST(GovernorTest, TakesTheSpeedThatTheGoalLeaves) {
+  for (const double extra_us : {2000, 5000}) {
+    Governor governor;
+    const ModelledShard shard{.usual_us = 4000, .us_per_mb = 40, .extra_us = extra_us};
+    shard.Run(&governor, 20);
+    constexpr int kSeconds = 60;
+    double sum = 0;
+    for (int second = 0; second < kSeconds; ++second) {
+      shard.Run(&governor, 1);
+      sum += governor.mb_per_s();
+    }
+    const double allowed = extra_us / shard.us_per_mb;
+    EXPECT_GT(sum / kSeconds, 0.6 * allowed);
+    EXPECT_LT(sum / kSeconds, 1.05 * allowed);
+  }
+}
+
+TEST(GovernorTest, ReachesFullSpeedSoonAndWithoutPausesWhileRequestsAreQuick) {
+  Governor governor;
+  ModelledShard{.usual_us = 200, .us_per_mb = 5, .extra_us = 3000}.Run(&governor, 8);
+  EXPECT_GE(governor.mb_per_s(), kFullSpeed);
+  EXPECT_FALSE(governor.wants_pause());
+  EXPECT_EQ(governor.reason(), "");
 }
 
 TEST(GovernorTest, DoesNotBlameMovesForABusyHour) {

@@ -1,0 +1,12 @@
+// The usual pace of moves and other work in the background (docs/reference/moves.md#pace).
+#pragma once
+
+#include <cstdint>
+
+namespace terrane {
+
+inline constexpr int64_t kUsualAddedLatencyMs = 3;
+inline constexpr int64_t kUsualLeastMbPerSecond = 30;
+inline constexpr int64_t kUsualLeastMbPerSecondOfCore = 8;
+
+}  // namespace terrane
