@@ -114,6 +114,9 @@ def outlast_a_former_owner(site: Site) -> None:
     former = cluster.ask("chunk", "list", "shop.items")["chunks"][0]["chunk"]["shard"]
     owner = "s2" if former == "s1" else "s1"
     cluster.move("shop.items")
+    # The changes of the last moment come after the switch.
+    wait_until(lambda: all("has copied the old versions" in cluster.log(f"{owner}-{replica}") for replica in "abc"),
+               "each replica has the last changes")
     for replica in "abc":
         cluster.run("cluster", "kill", f"{former}-{replica}")
     for replica in "abc":

@@ -113,6 +113,8 @@ class History {
   bool IndexAhead(const KeyRange& range, const IndexesOfCopy& indexes);
   // Whether snapshots would have to wait long if the import ended now. `indexes` may be null.
   bool IsBehindImport(CollectionId collection, const KeyRange& range, const IndexesOfCopy* indexes);
+  // How many bytes of the chunk's old versions have come, while the switch should wait for more. Otherwise nullopt.
+  std::optional<uint64_t> ProgressOfImport(CollectionId collection, const KeyRange& range) const;
 
   // ---- between the replicas of a shard (history_keeping.cc); all but the first block ----------------------------------
 

@@ -126,6 +126,12 @@ bool History::IndexAhead(const KeyRange& range, const IndexesOfCopy& indexes) {
   return true;
 }
 
+std::optional<uint64_t> History::ProgressOfImport(CollectionId collection, const KeyRange& range) const {
+  const MutexLock lock(mutex_);
+  const CopyRounds* const rounds = arrivals_.RoundsOfImport(collection, range);
+  return rounds != nullptr && IsInUse() && rounds->AreBehind() ? std::optional(rounds->bytes()) : std::nullopt;
+}
+
 bool History::IsBehindImport(CollectionId collection, const KeyRange& range, const IndexesOfCopy* indexes) {
   MutexLock lock(mutex_);
   const CopyRounds* const rounds = arrivals_.RoundsOfImport(collection, range);

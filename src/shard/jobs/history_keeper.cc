@@ -27,7 +27,10 @@ void HistoryKeeper::Inherit(bool is_urgent) {
                 {{"from", want.shard}, {"status", page.status()}});
       }
     }
+    const bool is_last =
+        want.request.ahead() && want.request.arrival() != 0 && page.ok() && page->has_use() && page->resume().empty();
     history.Inherit(want, std::move(page));
+    if (is_last) LogInfo("shard", "has copied the old versions of a chunk", {{"from", want.shard}});
   }
 }
 

@@ -55,12 +55,24 @@ absl::StatusOr<int64_t> CountMisplaced(const Core& core, const CallState& call, 
   return misplaced;
 }
 
+// Each voter may lead after the switch, and the former owner may be gone by then. So the audit of a move lasts until this
+// replica has the chunk's old versions.
+void WaitForOldVersions(const Core& core, const v1::AuditRequest& request, v1::AuditResponse* response) {
+  const KeyRange range = FromProto(request.range());
+  const std::shared_ptr<const Ownership> ownership = core.applier->View();
+  const OwnedChunk* const chunk = ownership->Find(CopyId(request.copy_id()), range);
+  if (response->under_way() || chunk == nullptr) return;
+  const std::optional<uint64_t> bytes = core.applier->history().ProgressOfImport(chunk->collection, range);
+  if (!bytes) return;
+  response->Clear();
+  response->set_under_way(true);
+  response->set_bytes(static_cast<int64_t>(*bytes));
+}
+
 void PaceHashing(const Core& core, int64_t bytes, const rpc::Call& call) {
-  constexpr double kLeastMbPerSecond = 30;
-  v1::MovePace pace;
-  pace.set_least_mb_per_s(kLeastMbPerSecond);
   if (core.pacer != nullptr)
-    core.pacer->Pace(bytes / Pacer::kHashedForOneCopied, Pacer::Side::kSource, pace, [&] { return call.cancelled(); });
+    core.pacer->Pace(bytes / Pacer::kHashedForOneCopied, Pacer::Side::kSource, core.pacer->UsualPace(),
+                     [&] { return call.cancelled(); });
 }
 
 // Lowers the priority of the calling thread, like the next function.
@@ -151,6 +163,7 @@ class AdminService final : public v1::ShardAdmin::CallbackService {
     return rpc::RunBlocking(context, slow_, [this, request, response](const rpc::Call& call) -> absl::Status {
       if (request->run() != 0) {
         TERRANE_ASSIGN_OR_RETURN(*response, audits_.Ask(*request));
+        WaitForOldVersions(core_, *request, response);
         return absl::OkStatus();
       }
       if (!request->any_replica()) {
