@@ -93,6 +93,34 @@ class IndexBuildTest : public IndexesTest {
   std::optional<IndexSteps> steps_;
 };
 
+TEST_F(IndexBuildTest, ThreadsSortThePiecesOfACopyAndShareTheirFindings) {
+  ASSERT_TRUE(host_->store().MakeDurable().ok());
+  for (const int64_t first : {100, 200}) {
+    for (int64_t id = first; id < first + 50; ++id) {
+      v1::ShardEntry entry = ChangeOf(id, id == 249 ? "[1, 2]" : StrCat(id % 11));
+      entry.mutable_write()->mutable_changes(0)->set_shard_key(KeyOf(StrCat("k", id)));
+      ASSERT_TRUE(Propose(entry).ok());
+    }
+    ASSERT_TRUE(host_->store().MakeDurable().ok());
+  }
+  ASSERT_FALSE(host_->store().CutKeys(kCopy, KeyRange(), 4, 1)->empty());
+  Executor helpers("helpers", 3);
+  IndexStepOptions options = small_ranges_;
+  options.sort.helpers = &helpers;
+  options.sort.threads = 4;
+  options.sort.least_piece_bytes = 1;
+  steps_.emplace(&host_->store(), kCopy, options);
+  Define({by_n_, Definition(2, R"({"_id": -1})")});
+  int most_files = 0;
+  for (int64_t id = 0; !State().Settled() && !HasFailure(); ++id) {
+    most_files = std::max(most_files, Advance().index_build_step().files_size());
+    Change(id % 30, StrCat(id));
+  }
+  steps_.reset();
+  EXPECT_EQ(most_files, 3);
+  ExpectComplete();
+}
+
 TEST_F(IndexBuildTest, EndsRightAfterWritesPowerCutsAndLostOrLateSteps) {
   std::mt19937 random(5);
   std::vector<v1::ShardEntry> logged;

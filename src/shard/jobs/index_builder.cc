@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <set>
 #include <string>
+#include <thread>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -25,7 +26,6 @@ constexpr std::chrono::seconds kSetTimeout(2);
 constexpr size_t kSortsAtOnce = 4;
 constexpr size_t kMostBusyBuilds = 16;
 constexpr std::chrono::milliseconds kLongLockOfABuild(1000);
-constexpr double kLeastBuildMbPerSecond = 30;
 
 // For the log; empty: the step is not worth a line.
 std::string NameOfIndexStep(const v1::ShardEntry& entry) {
@@ -37,11 +37,17 @@ std::string NameOfIndexStep(const v1::ShardEntry& entry) {
   return absl::AsciiStrToLower(v1::IndexBuildStep::Kind_Name(step.kind()));
 }
 
+IndexStepOptions WithHelpers(IndexStepOptions options, Executor* helpers) {
+  options.sort.helpers = helpers;
+  return options;
+}
+
 }  // namespace
 
 IndexBuilder::IndexBuilder(const Core* core, IndexStepOptions options, Hold hold)
     : core_(*core),
-      options_(options),
+      sorters_("index-sort", static_cast<int>(options.sort.threads)),
+      options_(WithHelpers(options, &sorters_)),
       hold_(std::move(hold)),
       loop_(std::make_unique<Periodic>(kLookInterval, [this] { Run(); })) {}
 
@@ -118,8 +124,7 @@ bool IndexBuilder::WaitsForWriters(const v1::SetIndexes& schema) {
 }
 
 v1::MovePace IndexBuilder::PaceFor(CopyId copy) {
-  v1::MovePace usual;
-  usual.set_least_mb_per_s(kLeastBuildMbPerSecond);
+  const v1::MovePace usual = core_.pacer != nullptr ? core_.pacer->UsualPace() : v1::MovePace();
   MutexLock lock(mutex_);
   return reports_[copy].pace.value_or(usual);
 }
@@ -222,9 +227,10 @@ absl::StatusOr<std::optional<v1::ShardEntry>> IndexBuilder::NextEntry(CopyId cop
   // What was prepared before the index was checked has reserved no values, so a later Prepare may have taken the same.
   if (indexes.Has(v1::CopyIndex::CHECKING))
     TERRANE_RETURN_IF_ERROR(core_.transactions->BlockUntilUnlocked(core_.transactions->PreparedByNow(copy)));
-  const auto worked = [&](size_t bytes) {
+  const auto worked = [&, caller = std::this_thread::get_id()](size_t bytes) {
     const IdleWork takes_locks(false);
-    return Govern(bytes, pace, waiting);
+    std::string of_helper;
+    return Govern(bytes, pace, std::this_thread::get_id() == caller ? waiting : &of_helper);
   };
   const auto ownership = core_.applier->View();
   const IdleWork work;

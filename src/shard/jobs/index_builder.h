@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "common/base/mutex.h"
+#include "common/runtime/executor.h"
 #include "common/runtime/periodic.h"
 #include "shard/core.h"
 #include "shard/jobs/duplicate_searches.h"
@@ -79,6 +80,7 @@ class IndexBuilder {
   bool MustEnd() const;
 
   const Core& core_;
+  Executor sorters_;  // helpers of the thread
   const IndexStepOptions options_;
   const Hold hold_;
   std::atomic<bool> stopping_{false};

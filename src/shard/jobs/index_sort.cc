@@ -1,25 +1,43 @@
 #include "shard/jobs/index_sort.h"
 
 #include <algorithm>
+#include <cstring>
+#include <thread>
+#include <utility>
 
 #include "common/base/status.h"
 #include "common/base/units.h"
+#include "common/runtime/side_by_side.h"
+#include "migration/transfer/background.h"
 #include "storage/joined.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
 namespace {
 
-// Reading a document is this much cheaper than copying it.
-constexpr size_t kScannedForOneCopied = 4;
 constexpr double kShareOfTheScan = 0.6;
-
-size_t BytesOfEntry(const EntryPlace& place) {
-  return place.values.size() + place.shard_key.size() + place.id.size();
-}
+// Scans side by side wait for each other after so many slices.
+constexpr size_t kSlicesOfARound = 32;
+// One merge cannot keep more writers busy.
+constexpr size_t kMostFilesOfAStep = 3;
+// Merging an entry and writing it are each half as much work as copying it.
+constexpr size_t kPassesOfAnEntry = 2;
 
 bool IsSameSort(const CopyIndex& begun, const CopyIndex& now) {
   return now.Is(v1::CopyIndex::SORTING) && now.id() == begun.id() && now.record.build() == begun.record.build();
+}
+
+bool HasLaterEntry(const storage::EntrySorter* one, const storage::EntrySorter* other) {
+  return one->record() > other->record();
+}
+
+EntryPlace PlaceOfRecord(std::string_view record) {
+  const storage::EntrySorter::Entry entry = storage::EntrySorter::EntryOf(record);
+  return {entry.values, entry.shard_key, entry.id};
+}
+
+absl::Status Report(const IndexSort::Worked& worked, size_t bytes) {
+  return worked(bytes) ? absl::OkStatus() : absl::CancelledError("stopping");
 }
 
 }  // namespace
@@ -29,11 +47,14 @@ IndexSort::IndexSort(storage::Store* store, CopyId copy, const IndexesOfCopy& in
   for (const CopyIndex& index : indexes.indexes) {
     if (index.Is(v1::CopyIndex::SORTING) && targets_.size() <= UINT8_MAX) targets_.emplace_back().index = index;
   }
-  sorter_.emplace(store_.SegmentPath(""), options.memory, [this](uint64_t bytes) { return CheckRoom(bytes); });
 }
 
 bool IndexSort::Has(const CopyIndex& index) const {
   return std::ranges::any_of(targets_, [&](const Target& target) { return IsSameSort(target.index, index); });
+}
+
+void IndexSort::Rest() {
+  for (const auto& scan : scans_) scan->Rest();
 }
 
 double IndexSort::Progress(int64_t documents) const {
@@ -61,124 +82,180 @@ v1::IndexBuildStep IndexSort::StepFor(const Target& target, v1::IndexBuildStep::
   step.set_index(target.index.id());
   step.set_build(target.index.record.build());
   *step.mutable_after() = target.now->record.done();
-  step.set_arrays(target.array_fields != 0);
-  step.set_array_fields(target.array_fields);
-  if (target.index.record.has_types()) step.set_types(target.types);
-  step.set_problem(target.problem);
+  step.set_arrays(target.findings.array_fields != 0);
+  step.set_array_fields(target.findings.array_fields);
+  if (target.index.record.has_types()) step.set_types(target.findings.types);
+  step.set_problem(target.findings.problem);
   return step;
 }
 
-absl::StatusOr<IndexSort::Slice> IndexSort::Advance(const Ownership& ownership, const IndexesOfCopy& indexes) {
-  Slice slice;
+absl::Status IndexSort::SideBySide(size_t count, absl::FunctionRef<absl::Status(size_t)> work) const {
+  std::vector<absl::Status> statuses(count);
+  const std::thread::id caller = std::this_thread::get_id();
+  const IdleWork starts_threads(false);
+  WorkSideBySide(options_.helpers, count, options_.threads, [&](size_t i) {
+    if (std::this_thread::get_id() != caller) YieldToRequests();
+    const IdleWork idle;
+    statuses[i] = work(i);
+  });
+  absl::Status first;
+  for (const absl::Status& status : statuses) first.Update(status);
+  return first;
+}
+
+absl::StatusOr<IndexSort::Step> IndexSort::Advance(const Ownership& ownership, const IndexesOfCopy& indexes,
+                                                   const Worked& worked) {
   for (Target& target : targets_) {
     target.now = indexes.Find(target.index.id());
     if (target.now != nullptr && !IsSameSort(target.index, *target.now)) target.now = nullptr;
-    if (target.now == nullptr || target.problem.empty()) continue;
-    slice.step = StepFor(target, v1::IndexBuildStep::FAIL);
-    return slice;
+    if (target.now != nullptr && !target.findings.problem.empty()) return StepFor(target, v1::IndexBuildStep::FAIL);
   }
-  const absl::Status status = is_scanned_ ? WriteFiles(&slice) : Scan(ownership, &slice);
-  if (!absl::IsResourceExhausted(status)) {
-    TERRANE_RETURN_IF_ERROR(status);
-    return slice;
+  absl::StatusOr<Step> step = Step();
+  if (is_scanned_) {
+    step = WriteFiles(worked);
+  } else if (absl::Status scanned = Scan(ownership, worked); !scanned.ok()) {
+    step = std::move(scanned);
   }
-  sorter_.reset();
-  file_.reset();
-  for (Target& target : targets_) target.problem = MessageOf(status);
-  return slice;
+  if (!absl::IsResourceExhausted(step.status())) return step;
+  heap_.clear();
+  scans_.clear();
+  merged_ = {};
+  for (Target& target : targets_) target.findings.problem = MessageOf(step.status());
+  return Step();
 }
 
-absl::Status IndexSort::Scan(const Ownership& ownership, Slice* slice) {
-  if (++slices_ % options_.slices_of_a_view == 0 || documents_ == nullptr) {
-    TERRANE_ASSIGN_OR_RETURN(const auto view, store_.View(copy_));
-    documents_ = view->Documents(copy_, {.min = next_document_ ? next_document_->first : "", .max = std::nullopt},
-                                 /*for_scan=*/true);
-    if (next_document_) documents_->Seek(next_document_->first, next_document_->second);
-  }
-  const OwnedChunk* chunk = nullptr;
-  for (; documents_->Valid(); documents_->Next()) {
-    const DocumentPlace place(documents_->shard_key(), documents_->id());
-    if (slice->bytes >= options_.slice_bytes) {
-      next_document_ = place;
-      return absl::OkStatus();
-    }
-    slice->bytes += documents_->document().size() / kScannedForOneCopied;
-    if (chunk == nullptr || !chunk->range.Contains(place.first)) chunk = ownership.At(copy_, place.first);
-    // A released chunk may return as a standby. The documents of a dropped one only wait for their removal.
-    if (chunk != nullptr) TERRANE_RETURN_IF_ERROR(AddDocument(place, documents_->document(), slice));
-  }
-  TERRANE_RETURN_IF_ERROR(documents_->status());
-  documents_.reset();
-  is_scanned_ = true;
-  return sorter_->Finish();
-}
-
-absl::Status IndexSort::AddDocument(const DocumentPlace& place, std::string_view document, Slice* slice) {
-  ++scanned_;
-  for (size_t i = 0; i < targets_.size(); ++i) {
-    Target& target = targets_[i];
-    if (target.now == nullptr || !target.problem.empty()) continue;
-    const auto entries = target.index.key->EntriesOf(document);
-    if (!entries.ok()) {
-      target.problem = WhyNotIndexable(place, entries.status());
-      continue;
-    }
-    target.array_fields |= entries->array_fields;
-    target.types |= entries->types;
-    for (const std::string& values : entries->values) {
-      TERRANE_RETURN_IF_ERROR(sorter_->Add({static_cast<uint8_t>(i), values, place.first, place.second}));
-      slice->bytes += BytesOfEntry({values, place.first, place.second});
-      scanned_bytes_ += BytesOfEntry({values, place.first, place.second});
-      ++entries_;
-    }
+absl::Status IndexSort::BeginScans() {
+  TERRANE_ASSIGN_OR_RETURN(
+      const std::vector<std::string> cuts,
+      store_.CutKeys(copy_, KeyRange(), static_cast<int>(options_.threads), options_.least_piece_bytes));
+  const IndexScan::Options options{options_.memory, options_.slice_bytes, options_.slices_of_a_view};
+  for (size_t i = 0; i <= cuts.size(); ++i) {
+    KeyRange piece{i > 0 ? cuts[i - 1] : "", i < cuts.size() ? std::optional(cuts[i]) : std::nullopt};
+    const auto check_room = [this, scans = cuts.size() + 1](uint64_t bytes) { return CheckRoom(scans * bytes); };
+    scans_.push_back(
+        std::make_unique<IndexScan>(&store_, copy_, std::move(piece), targets_.size(), options, check_room));
   }
   return absl::OkStatus();
 }
 
-absl::Status IndexSort::WriteEntry(const Target& target, const EntryPlace& place) {
-  if (file_ == nullptr) {
-    if (place <= EntryAt(target.now->record.done())) return absl::OkStatus();
-    const size_t rest = static_cast<size_t>(entries_ - passed_) * BytesOfEntry(place);
-    TERRANE_RETURN_IF_ERROR(CheckRoom(std::min(options_.file_bytes, rest)));
-    TERRANE_ASSIGN_OR_RETURN(file_, store_.NewSegment(copy_, StrCat("b", target.index.record.build())));
-    file_step_ = StepFor(target, v1::IndexBuildStep::INGEST);
-    file_bytes_ = 0;
+absl::Status IndexSort::Scan(const Ownership& ownership, const Worked& worked) {
+  if (scans_.empty()) TERRANE_RETURN_IF_ERROR(BeginScans());
+  std::vector<const document::IndexKey*> keys;
+  keys.reserve(targets_.size());
+  for (const Target& target : targets_) keys.push_back(target.now != nullptr ? target.index.key.get() : nullptr);
+  const size_t slices = scans_.size() > 1 ? kSlicesOfARound : 1;
+  TERRANE_RETURN_IF_ERROR(SideBySide(scans_.size(), [&](size_t i) -> absl::Status {
+    for (size_t slice = 0; slice < slices && !scans_[i]->is_done(); ++slice) {
+      TERRANE_ASSIGN_OR_RETURN(const size_t bytes, scans_[i]->Advance(ownership, keys));
+      TERRANE_RETURN_IF_ERROR(Report(worked, bytes));
+    }
+    return absl::OkStatus();
+  }));
+  CollectFindings();
+  is_scanned_ = std::ranges::all_of(scans_, &IndexScan::is_done);
+  for (const auto& scan : scans_) {
+    if (is_scanned_ && scan->sorter().Valid()) heap_.push_back(&scan->sorter());
   }
-  file_bytes_ += BytesOfEntry(place);
-  storage::JoinAt(0, &last_bytes_, place.values, place.shard_key, place.id);
-  const char* const key = last_bytes_.data() + place.values.size();
-  last_ = {{last_bytes_.data(), key}, {key, place.shard_key.size()}, {key + place.shard_key.size(), place.id.size()}};
-  return file_->AddIndexEntry(target.index.prefix(), place.values, place.shard_key, place.id);
+  std::ranges::make_heap(heap_, HasLaterEntry);
+  return absl::OkStatus();
 }
 
-absl::Status IndexSort::WriteFiles(Slice* slice) {
+void IndexSort::CollectFindings() {
+  scanned_ = entries_ = 0;
+  scanned_bytes_ = 0;
+  for (const auto& scan : scans_) {
+    scanned_ += scan->documents();
+    entries_ += scan->entries();
+    scanned_bytes_ += scan->entry_bytes();
+    for (size_t i = 0; i < targets_.size(); ++i) {
+      IndexScan::Findings& all = targets_[i].findings;
+      all.array_fields |= scan->findings(i).array_fields;
+      all.types |= scan->findings(i).types;
+      if (all.problem.empty()) all.problem = scan->findings(i).problem;
+    }
+  }
+}
+
+absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Worked& worked) {
   Target& target = targets_[current_];
   if (target.now == nullptr) {
-    file_.reset();
+    merged_ = {};
   } else if (target.last_file && EntryAt(target.now->record.done()) < EntryAt(target.last_file->last())) {
     if (EntryAt(target.now->record.done()) != EntryAt(target.last_file->after()))
       return Aborted("an earlier sort has added a file meanwhile");
-    slice->step = target.last_file;
-    return absl::OkStatus();
+    return target.last_file;
   }
-  for (; HasEntryOfCurrent() && (file_ == nullptr || file_bytes_ < options_.file_bytes); ++passed_) {
-    if (slice->bytes >= options_.slice_bytes) return absl::OkStatus();
-    const auto [index, values, shard_key, id] = sorter_->entry();
-    slice->bytes += BytesOfEntry({values, shard_key, id});
-    if (target.now != nullptr) TERRANE_RETURN_IF_ERROR(WriteEntry(target, {values, shard_key, id}));
-    TERRANE_RETURN_IF_ERROR(sorter_->Next());
-  }
-  if (file_ != nullptr) {
-    TERRANE_ASSIGN_OR_RETURN(const storage::BuiltSegment built, std::exchange(file_, nullptr)->Finish());
-    for (const storage::SegmentFile& file : built.files) storage::ToProto(file, file_step_.add_files());
-    *file_step_.mutable_last() = SavePlace(last_);
-    slice->step = target.last_file = file_step_;
-  } else if (target.now != nullptr) {
-    slice->step = StepFor(target, v1::IndexBuildStep::END_INGEST);
-  } else {
+  if (merged_.files.empty() && !HasEntryOfCurrent()) {
+    if (target.now != nullptr) return StepFor(target, v1::IndexBuildStep::END_INGEST);
     ++current_;
+    return Step();
   }
-  return absl::OkStatus();
+  const Merged ready = std::exchange(merged_, {});
+  if (target.now != nullptr) merged_.after = ready.files.empty() ? target.now->record.done() : ready.last;
+  if (!ready.files.empty()) {
+    if (EntryAt(target.now->record.done()) != EntryAt(ready.after))
+      return Aborted("an earlier sort has added a file meanwhile");
+    TERRANE_RETURN_IF_ERROR(CheckRoom(ready.files.size() * ready.files.front().size()));
+  }
+  std::vector<storage::BuiltSegment> built(ready.files.size());
+  TERRANE_RETURN_IF_ERROR(SideBySide(built.size() + (HasEntryOfCurrent() ? 1 : 0), [&](size_t i) -> absl::Status {
+    if (i == built.size()) return Merge(worked, &merged_);
+    TERRANE_ASSIGN_OR_RETURN(built[i], WriteFile(target, ready.files[i], worked));
+    return absl::OkStatus();
+  }));
+  if (built.empty()) return Step();
+  v1::IndexBuildStep& step = target.last_file.emplace(StepFor(target, v1::IndexBuildStep::INGEST));
+  for (const storage::BuiltSegment& segment : built) {
+    for (const storage::SegmentFile& file : segment.files) storage::ToProto(file, step.add_files());
+  }
+  *step.mutable_last() = ready.last;
+  return target.last_file;
+}
+
+absl::Status IndexSort::Merge(const Worked& worked, Merged* merged) {
+  const size_t most_files = std::clamp<size_t>(options_.threads - 1, 1, kMostFilesOfAStep);
+  const bool is_wanted = targets_[current_].now != nullptr;
+  size_t last_at = 0;  // in the last file
+  size_t unreported = 0;
+  for (size_t bytes = 0; HasEntryOfCurrent() && bytes < most_files * options_.file_bytes; ++passed_) {
+    storage::EntrySorter& least = *heap_.front();
+    const std::string_view record = least.record();
+    if (is_wanted && (!merged->files.empty() || PlaceOfRecord(record) > EntryAt(merged->after))) {
+      if (merged->files.empty() || merged->files.back().size() >= options_.file_bytes)
+        merged->files.emplace_back().reserve(
+            std::min(options_.file_bytes + options_.file_bytes / 64, 2 * scanned_bytes_));
+      std::string& file = merged->files.back();
+      const auto size = storage::NativeBytes<uint32_t>(record.size());
+      last_at = file.append(size.data(), size.size()).size();
+      file.append(record);
+    }
+    bytes += sizeof(uint32_t) + record.size();
+    unreported += record.size() / kPassesOfAnEntry;
+    if (unreported >= options_.slice_bytes) TERRANE_RETURN_IF_ERROR(Report(worked, std::exchange(unreported, 0)));
+    std::ranges::pop_heap(heap_, HasLaterEntry);
+    TERRANE_RETURN_IF_ERROR(least.Next());
+    least.Valid() ? void(std::ranges::push_heap(heap_, HasLaterEntry)) : heap_.pop_back();
+  }
+  if (!merged->files.empty())
+    merged->last = SavePlace(PlaceOfRecord(std::string_view(merged->files.back()).substr(last_at)));
+  return Report(worked, unreported);
+}
+
+absl::StatusOr<storage::BuiltSegment> IndexSort::WriteFile(const Target& target, std::string_view records,
+                                                           const Worked& worked) const {
+  TERRANE_ASSIGN_OR_RETURN(const auto file, store_.NewSegment(copy_, StrCat("b", target.index.record.build())));
+  size_t unreported = 0;
+  while (!records.empty()) {
+    uint32_t size = 0;
+    std::memcpy(&size, records.data(), sizeof size);
+    const EntryPlace place = PlaceOfRecord(records.substr(sizeof size, size));
+    records.remove_prefix(sizeof size + size);
+    TERRANE_RETURN_IF_ERROR(file->AddIndexEntry(target.index.prefix(), place.values, place.shard_key, place.id));
+    unreported += size / kPassesOfAnEntry;
+    if (unreported >= options_.slice_bytes) TERRANE_RETURN_IF_ERROR(Report(worked, std::exchange(unreported, 0)));
+  }
+  TERRANE_RETURN_IF_ERROR(Report(worked, unreported));
+  return file->Finish();
 }
 
 }  // namespace terrane::shard

@@ -1,8 +1,11 @@
 // The leader's work for indexes that are SORTING: reads the documents once, sorts their entries and writes files. Has no
-// thread, and works in slices.
+// thread of its own, and works in slices.
 //
 // The scan needs no single snapshot. An entry that has not changed since the build began looks the same at every later
 // moment, and each other entry has a side record. So a new leader sorts again, and continues after the last file.
+//
+// With helpers, several scans read the pieces of a large copy side by side. Then one thread merges their entries, while others
+// write the files for the entries before.
 #pragma once
 
 #include <functional>
@@ -11,37 +14,44 @@
 #include <string>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
+#include "common/runtime/executor.h"
 #include "migration/ownership/ownership.h"
+#include "shard/jobs/index_scan.h"
 #include "shard/state/indexes.h"
-#include "storage/entry_sorter.h"
 #include "storage/store.h"
 
 namespace terrane::shard {
 
 struct IndexSortOptions {
-  size_t memory = size_t{16} << 20;
+  size_t memory = size_t{16} << 20;  // of each scan
   size_t slice_bytes = size_t{256} << 10;
-  size_t slices_of_a_view = 128;         // an old view keeps overwritten data on the disk
-  size_t file_bytes = size_t{16} << 20;  // of entries, before compression
+  size_t slices_of_a_view = 128;                    // an old view keeps overwritten data on the disk
+  size_t file_bytes = size_t{16} << 20;             // of entries, before compression
+  Executor* helpers = nullptr;                      // null: the caller does all work
+  size_t threads = 1;                               // with the caller
+  uint64_t least_piece_bytes = uint64_t{32} << 20;  // of documents on disk, for each scan
 };
 
 class IndexSort {
  public:
-  struct Slice {
-    std::optional<terrane::v1::IndexBuildStep> step;  // for the log; it comes again until it is applied
-    size_t bytes = 0;                                 // copying so many would be as much work
-  };
+  // Is told of work, in bytes as if they were copied, on the thread that has done it. May wait. False ends the work with
+  // kCancelled.
+  using Worked = std::function<bool(size_t)>;
 
   // Takes those of the indexes that are SORTING. `store` must outlive this object.
   IndexSort(storage::Store* store, CopyId copy, const IndexesOfCopy& indexes, const IndexSortOptions& options);
 
   // Whether this sort works for the index as it is now.
   bool Has(const CopyIndex& index) const;
-  // `ownership` must not be older than `indexes`. After an error, sort again. REQUIRES: it has one of the indexes.
-  absl::StatusOr<Slice> Advance(const Ownership& ownership, const IndexesOfCopy& indexes);
-  // Gives up the view, before a long pause.
-  void Rest() { documents_.reset(); }
+  // Returns the next step for the log, if one is ready; it comes again until it is applied. `ownership` must not be older than
+  // `indexes`. After an error, sort again. REQUIRES: it has one of the indexes.
+  absl::StatusOr<std::optional<terrane::v1::IndexBuildStep>> Advance(const Ownership& ownership,
+                                                                     const IndexesOfCopy& indexes,
+                                                                     const Worked& worked);
+  // Gives up the views, before a long pause.
+  void Rest();
 
   int64_t scanned() const { return scanned_; }
   // Whether the scan is over and has found so little that the rest is mostly waiting for syncs.
@@ -50,44 +60,49 @@ class IndexSort {
   double Progress(int64_t documents) const;
 
  private:
+  using Step = std::optional<terrane::v1::IndexBuildStep>;
   struct Target {
     CopyIndex index;
     const CopyIndex* now = nullptr;  // during Advance; null: its build has ended
-    uint32_t array_fields = 0;
-    document::ValueTypes types = 0;
-    std::string problem;
-    std::optional<terrane::v1::IndexBuildStep> last_file;
+    IndexScan::Findings findings;
+    Step last_file;
+  };
+  // Successive entries of one index, for the files of one step.
+  struct Merged {
+    std::vector<std::string> files;  // each has records of the sorter, with their sizes before them
+    terrane::v1::IndexPlace after;
+    terrane::v1::IndexPlace last;
   };
 
   terrane::v1::IndexBuildStep StepFor(const Target& target, terrane::v1::IndexBuildStep::Kind kind) const;
   absl::Status CheckRoom(uint64_t bytes) const;
-  absl::Status Scan(const Ownership& ownership, Slice* slice);
-  absl::Status AddDocument(const DocumentPlace& place, std::string_view document, Slice* slice);
-  absl::Status WriteFiles(Slice* slice);
-  absl::Status WriteEntry(const Target& target, const EntryPlace& place);
-  bool HasEntryOfCurrent() const { return sorter_->Valid() && sorter_->entry().index == current_; }
+  // Returns the first error.
+  absl::Status SideBySide(size_t count, absl::FunctionRef<absl::Status(size_t)> work) const;
+  absl::Status BeginScans();
+  absl::Status Scan(const Ownership& ownership, const Worked& worked);
+  void CollectFindings();
+  absl::StatusOr<Step> WriteFiles(const Worked& worked);
+  // Takes the next entries of the current target. Those up to `merged->after` are in the index already.
+  absl::Status Merge(const Worked& worked, Merged* merged);
+  absl::StatusOr<storage::BuiltSegment> WriteFile(const Target& target, std::string_view records,
+                                                  const Worked& worked) const;
+  bool HasEntryOfCurrent() const { return !heap_.empty() && heap_.front()->entry().index == current_; }
 
   storage::Store& store_;
   const CopyId copy_;
   const IndexSortOptions options_;
   std::vector<Target> targets_;
-  std::optional<storage::EntrySorter> sorter_;  // unset: the disk was full
 
-  std::unique_ptr<storage::DocumentCursor> documents_;
-  std::optional<std::pair<std::string, std::string>> next_document_;
-  size_t slices_ = 0;
+  std::vector<std::unique_ptr<IndexScan>> scans_;  // empty before the first slice, and after the disk was full
   bool is_scanned_ = false;
   int64_t scanned_ = 0;       // documents
   size_t scanned_bytes_ = 0;  // of entries
   int64_t entries_ = 0;
   int64_t passed_ = 0;  // entries
 
-  size_t current_ = 0;  // the target whose entries come next
-  std::unique_ptr<storage::SegmentWriter> file_;
-  terrane::v1::IndexBuildStep file_step_;
-  size_t file_bytes_ = 0;
-  EntryPlace last_;  // of the file; points into the next one
-  std::string last_bytes_;
+  std::vector<storage::EntrySorter*> heap_;  // those with entries left; the one with the least is in front
+  size_t current_ = 0;                       // the target whose entries come next
+  Merged merged_;                            // and not written yet
 };
 
 }  // namespace terrane::shard

@@ -160,14 +160,13 @@ absl::StatusOr<std::optional<v1::ShardEntry>> IndexSteps::Sort(const Ownership& 
     sort_.emplace(&store_, copy_, indexes, options_.sort);
     documents_ = SizeOfCopy(store_, ownership, copy_).count;
   }
-  absl::StatusOr<IndexSort::Slice> slice = sort_->Advance(ownership, indexes);
-  if (!slice.ok()) {
+  absl::StatusOr<std::optional<v1::IndexBuildStep>> step = sort_->Advance(ownership, indexes, worked);
+  if (!step.ok()) {
     sort_.reset();
-    return slice.status();
+    return step.status();
   }
-  if (!worked(slice->bytes)) return absl::CancelledError("stopping");
   std::optional<v1::ShardEntry> entry;
-  if (slice->step) *entry.emplace().mutable_index_build_step() = *std::move(slice->step);
+  if (*step) *entry.emplace().mutable_index_build_step() = **std::move(step);
   return entry;
 }
 

@@ -35,8 +35,7 @@ bool WaitsForTransactions(const IndexesOfCopy& indexes);
 // For one copy. It may be destroyed at any time.
 class IndexSteps {
  public:
-  // Is told of work, in bytes as if they were copied. May wait. False ends the work with kCancelled.
-  using Worked = std::function<bool(size_t)>;
+  using Worked = IndexSort::Worked;
 
   IndexSteps(storage::Store* store, CopyId copy, const IndexStepOptions& options)
       : store_(*store), copy_(copy), options_(options) {}
