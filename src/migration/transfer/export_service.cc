@@ -176,12 +176,24 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
         *picture.view, copy, range, max_bytes, kMessageBytes,
         [&](v1::SegmentBatch batch) {
           batch.set_chunk_bytes(chunk_bytes);
+          if (batch.last() && request.pieces() > 1) AddCuts(request, max_bytes, &batch);
           const auto bytes = static_cast<int64_t>(batch.ByteSizeLong());
           segment_bytes_ += bytes;
           batch.set_pace(std::string(Pace(bytes, request.pace(), stream)));
+          batch.set_needs_relief(options_.pacer != nullptr && options_.pacer->NeedsRelief());
           return !stopped_ && Send(stream, std::move(batch));
         },
         request.packed());
+  }
+
+  // Without cuts, the target uses one stream.
+  void AddCuts(const v1::ReadSegmentRequest& request, int64_t segment_bytes, v1::SegmentBatch* last) const {
+    const KeyRange range = FromProto(request.range());
+    const std::optional<std::string> reached = FromProto(last->covered()).max;
+    if (!reached || reached == range.max) return;
+    const auto cuts = options_.store->CutKeys(CopyId(request.copy_id()), {*reached, range.max}, request.pieces(),
+                                              static_cast<uint64_t>(segment_bytes));
+    if (cuts.ok()) last->mutable_cuts()->Assign(cuts->begin(), cuts->end());
   }
 
   template <typename Stream, typename Message>

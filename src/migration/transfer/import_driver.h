@@ -8,6 +8,7 @@
 //   tasks       work that others run between two batches: verification, repairs, K
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <chrono>
 #include <condition_variable>
@@ -23,6 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/rate_limiter.h"
+#include "common/runtime/machine_cores.h"
 #include "migration/transfer/import_host.h"
 #include "migration/transfer/import_segments.h"
 #include "migration/transfer/import_source.h"
@@ -37,6 +39,8 @@ class ImportDriver {
  public:
   struct Options {
     int64_t segment_bytes = 32 << 20;
+    int streams =
+        std::clamp(CoresForThisProcess() / 4, 1, 8);  // of one move; each keeps about two cores of both shards busy
     int64_t verify_range_bytes = 8 << 20;
     std::chrono::milliseconds poll_wait{500};
     // Segments wait for compaction while level 0 of the store has more files than this; otherwise it fills up (trap
@@ -87,7 +91,7 @@ class ImportDriver {
   // Applies the next part of the source's oplog.
   absl::Status Follow(const OwnedChunk& chunk, const MoveRef& move);
   absl::Status Mirror(const OwnedChunk& chunk, const MoveRef& move);
-  // On the thread that fetches segments. Counts the bytes, and waits if the pace asks for it.
+  // On the threads that fetch segments. Counts the bytes, and waits if the pace asks for it.
   void Received(const terrane::v1::SegmentBatch& batch, int64_t bytes);
   terrane::v1::MovePace Pace() const;
   bool Stopping() const;
@@ -111,7 +115,7 @@ class ImportDriver {
   void SetError(const absl::Status& status);
   // Waits for a task, or an attempt other than `move`. Returns false when stopping.
   bool AwaitOther(const MoveRef& move);
-  // Returns false if the move did not have to wait for the others of its fold.
+  // Returns false if the move did not have to wait for the others of its batch.
   bool AwaitTurn();
   // Whether the shard's record still asks for this import by this attempt.
   absl::Status Wanted(const MoveRef& move) const;

@@ -11,6 +11,16 @@
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
+namespace {
+
+// Under a low limit, many streams would only leave more unfinished segments after a failure or a pause.
+int StreamsFor(const v1::MovePace& pace, int most) {
+  constexpr double kMbPerSecondOfAStream = 100;
+  if (pace.most_mb_per_s() == 0) return most;
+  return static_cast<int>(std::clamp<double>(pace.most_mb_per_s() / kMbPerSecondOfAStream + 1, 1, most));
+}
+
+}  // namespace
 
 void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
   const auto stopping = [this] { return Stopping(); };
@@ -31,10 +41,11 @@ void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
     recent_since_ = now;
   }
   if (batch.chunk_bytes() > 0) status_.set_bytes_total(batch.chunk_bytes());
+  if (batch.needs_relief()) status_.set_source_needs_relief(true);
   if (until > now) {
     status_.set_pace("at its share of the limit (terrane settings list)");
   } else if (governed.empty() && batch.pace().empty()) {
-    status_.set_pace(std::string(kFullPace));
+    status_.set_pace(StrCat(kFullPace, pace.urgent() ? ", because the source needs relief" : ""));
   } else {
     status_.set_pace(governed.empty() ? StrCat("source: ", batch.pace()) : StrCat("target: ", governed));
   }
@@ -76,6 +87,7 @@ absl::Status ImportDriver::Copy(const OwnedChunk& chunk) {
                             .pin = chunk.import->pin,
                             .segment_bytes = options_.segment_bytes,
                             .tiny_bytes = TinyBytes(chunk),
+                            .streams = StreamsFor(Pace(), options_.streams),
                             .pace = [this] { return Pace(); },
                             .received = std::bind_front(&ImportDriver::Received, this)});
   {

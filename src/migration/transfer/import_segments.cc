@@ -1,5 +1,6 @@
 #include "migration/transfer/import_segments.h"
 
+#include <ranges>
 #include <utility>
 
 #include "common/base/status.h"
@@ -11,7 +12,8 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 namespace {
 
-constexpr size_t kReady = 2;
+// More pieces than streams, so that the streams end at about the same time.
+constexpr int kPiecesOfAStream = 4;
 
 template <typename Add>
 absl::Status ForEachRecord(const v1::SegmentBatch* batch, const Add& add) {
@@ -58,6 +60,7 @@ absl::Status AddBatch(v1::SegmentBatch* batch, storage::SegmentWriter* writer, R
   if (batch->last()) {
     segment->range = FromProto(batch->covered());
     segment->chunk_bytes = batch->chunk_bytes();
+    segment->cuts.assign(batch->cuts().begin(), batch->cuts().end());
   }
   return absl::OkStatus();
 }
@@ -89,6 +92,7 @@ absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* 
   request.set_max_bytes(wanted.segment_bytes);
   request.set_min_position(wanted.pin.value());
   request.set_packed(true);
+  if (wanted.streams > 1) request.set_pieces(kPiecesOfAStream * wanted.streams);
   if (wanted.pace) *request.mutable_pace() = wanted.pace();
   TERRANE_ASSIGN_OR_RETURN(
       std::unique_ptr<storage::SegmentWriter> writer,
@@ -99,6 +103,7 @@ absl::StatusOr<OpenSegment> ReceiveSegment(storage::Store* store, ImportSource* 
     const IdleWork work;
     last = batch->last();
     if (wanted.pace && wanted.pace().paused()) return absl::CancelledError("the move is paused");
+    if (wanted.cancelled && wanted.cancelled()) return absl::CancelledError("the copy was stopped");
     if (segment.position.value() == 0 && IsAllAndTiny(*batch, wanted)) {
       segment.records.emplace();
       return AddBatch(batch, nullptr, &segment);
@@ -140,11 +145,14 @@ absl::StatusOr<ReadySegment> FetchSegment(storage::Store* store, ImportSource* s
 }
 
 SegmentPipeline::SegmentPipeline(storage::Store* store, ImportSource* source, Request request)
-    : store_(store), source_(source), request_(std::move(request)), thread_([this] { Run(); }) {}
+    : store_(store), source_(source), request_(std::move(request)), pieces_{request_.range}, running_(1) {
+  std::lock_guard lock(mutex_);
+  threads_.emplace_back([this] { Run(); });
+}
 
 SegmentPipeline::~SegmentPipeline() {
-  Cancel();
-  thread_.join();
+  Cancel();  // after it, no stream begins
+  for (std::thread& thread : threads_) thread.join();
 }
 
 void SegmentPipeline::Cancel() {
@@ -155,7 +163,7 @@ void SegmentPipeline::Cancel() {
 
 absl::StatusOr<std::optional<ReadySegment>> SegmentPipeline::Next() {
   std::unique_lock lock(mutex_);
-  changed_.wait(lock, [this] { return !ready_.empty() || end_ || cancelled_; });
+  changed_.wait(lock, [this] { return !ready_.empty() || running_ == 0 || cancelled_; });
   if (cancelled_) return MakeStatus(absl::StatusCode::kCancelled, "the copy was stopped");
   if (!ready_.empty()) {
     std::future<absl::StatusOr<ReadySegment>> finished = std::move(ready_.front());
@@ -165,36 +173,62 @@ absl::StatusOr<std::optional<ReadySegment>> SegmentPipeline::Next() {
     TERRANE_ASSIGN_OR_RETURN(ReadySegment segment, finished.get());
     return std::optional<ReadySegment>(std::move(segment));
   }
-  if (!end_->ok()) return *end_;
+  TERRANE_RETURN_IF_ERROR(error_);
   return std::optional<ReadySegment>();
+}
+
+bool SegmentPipeline::HasEnded() {
+  std::lock_guard lock(mutex_);
+  return cancelled_ || !error_.ok();
 }
 
 void SegmentPipeline::Run() {
   YieldToRequests();
-  KeyRange rest = request_.range;
-  absl::Status status;
+  std::unique_lock lock(mutex_);
+  while (!pieces_.empty() && !cancelled_ && error_.ok()) {
+    KeyRange piece = std::move(pieces_.front());
+    pieces_.pop_front();
+    lock.unlock();
+    const absl::Status status = FetchPiece(std::move(piece));
+    lock.lock();
+    error_.Update(status);
+  }
+  --running_;
+  changed_.notify_all();
+}
+
+absl::Status SegmentPipeline::FetchPiece(KeyRange rest) {
+  SegmentRequest request = request_;
+  request.cancelled = [this] { return HasEnded(); };
   while (true) {
-    SegmentRequest request = request_;
     request.range = rest;
-    absl::StatusOr<OpenSegment> open = ReceiveSegment(store_, source_, request);
-    if (!open.ok()) {
-      status = open.status();
-      break;
+    if (rest != request_.range) {
+      request.streams = 1;
+      request.tiny_bytes = 0;
     }
-    rest.min = open->segment.range.max.value_or("");
-    const bool last = open->segment.range.max == request_.range.max;
-    const std::launch launch = open->segment.records ? std::launch::deferred : std::launch::async;
-    auto finished = std::async(launch, FinishSegment, *std::move(open));
+    TERRANE_ASSIGN_OR_RETURN(OpenSegment open, ReceiveSegment(store_, source_, request));
+    const bool is_last = open.segment.range.max == rest.max;
+    rest.min = open.segment.range.max.value_or("");
+    const std::vector<std::string> cuts = std::exchange(open.segment.cuts, {});
+    const std::launch launch = open.segment.records ? std::launch::deferred : std::launch::async;
+    auto finished = std::async(launch, FinishSegment, std::move(open));
     std::unique_lock lock(mutex_);
     ready_.push_back(std::move(finished));
     changed_.notify_all();
-    if (last) break;
-    changed_.wait(lock, [this] { return ready_.size() < kReady || cancelled_; });
-    if (cancelled_) break;
+    if (!is_last && !cancelled_ && request.streams > 1) Divide(cuts, &rest);
+    if (is_last && pieces_.empty()) return absl::OkStatus();
+    changed_.wait(lock, [this] { return std::ssize(ready_) <= running_ || cancelled_ || !error_.ok(); });
+    if (is_last || cancelled_ || !error_.ok()) return absl::OkStatus();
   }
-  std::lock_guard lock(mutex_);
-  end_ = status;
-  changed_.notify_all();
+}
+
+void SegmentPipeline::Divide(const std::vector<std::string>& cuts, KeyRange* rest) {
+  for (const std::string& cut : std::views::reverse(cuts)) {
+    if (cut == rest->min || !rest->Contains(cut)) continue;
+    pieces_.push_front({cut, std::exchange(rest->max, cut)});
+  }
+  for (; running_ < request_.streams && running_ <= std::ssize(pieces_); ++running_)
+    threads_.emplace_back([this] { Run(); });
 }
 
 }  // namespace terrane::shard

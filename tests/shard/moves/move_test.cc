@@ -243,6 +243,31 @@ TEST_F(MoveTest, ATargetThatRestartsGoesOnWithTheNextSegment) {
   Switch();
 }
 
+TEST_F(MoveTest, SeveralStreamsCopyThePiecesOfAChunkAlsoAcrossARestart) {
+  target_->driver.segment_bytes = 4 << 10;
+  target_->driver.streams = 3;
+  target_->Stop();
+  ASSERT_NO_FATAL_FAILURE(target_->Start());
+  CreateChunk();
+  for (const uint64_t first : {0, 700, 1400}) {
+    Fill(first, first + 700);
+    ASSERT_TRUE(source_->store().MakeDurable().ok());
+  }
+  PinAndPrepare();
+  ImportUntil([](const v1::ImportStatus& status) { return status.segments() >= 20; });
+  target_->Stop();
+  ASSERT_NO_FATAL_FAILURE(target_->Start());
+  const auto segments = target_->applier().View()->OfCopy(kTargetCopy).front()->import->segments;
+  EXPECT_NE(std::ranges::find(segments, Key(1400), [](const ImportedSegment& one) { return one.range.min; }),
+            segments.end());
+  for (uint64_t n = 0; n < 2100; n += 50) ASSERT_TRUE(Write({Put(n, "while it was away")}).ok());
+  ImportUntilCopied();
+  const v1::VerifyStatus verified = VerifyUntilDone();
+  EXPECT_TRUE(verified.equal());
+  EXPECT_EQ(verified.repaired_size(), 0);
+  Switch();
+}
+
 TEST_F(MoveTest, BothShardsRestartWhileItTails) {
   CreateChunk();
   Fill(0, 500);
