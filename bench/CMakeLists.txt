@@ -42,8 +42,14 @@ add_custom_command(TARGET terrane-bench-load POST_BUILD VERBATIM
 add_dependencies(terrane-bench terrane-bench-load)
 add_dependencies(terrane-bench-peers terrane-bench-load)
 
+add_executable(terrane-bench-growth growth/load.cc)
+target_include_directories(terrane-bench-growth SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
+target_link_libraries(terrane-bench-growth PRIVATE ${MONGOC_LINK_LIBRARIES} pthread)
+target_compile_options(terrane-bench-growth PRIVATE -Wno-ignored-attributes)  # the alignment of bson_t
+
 # `./dev bench --scale` compiles these itself. This target gives ./dev lint their flags.
 add_library(bench_scale OBJECT EXCLUDE_FROM_ALL scale/disk_shim.cc scale/load.cc scale/lock_shim.cc)
 target_include_directories(bench_scale SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
 
-set_target_properties(terrane-bench terrane-bench-peers terrane-bench-load PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+set_target_properties(terrane-bench terrane-bench-peers terrane-bench-load terrane-bench-growth
+                      PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
