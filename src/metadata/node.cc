@@ -181,7 +181,7 @@ absl::StatusOr<migration::MoveContext> Node::ContextOf(const v1::Migration& reco
     context.may_have_locks = state.feature_level() >= kPrepareLevel;
     if (const v1::Migration* const partner = state.FindMigration(record.partner()))
       context.partner = migration::StageOf(*partner);
-    context.waits_in_fold = state.WaitsInFold(record);
+    context.waits_in_batch = state.WaitsInBatch(record);
     context.schema_revision = entry->record.schema_revision();
     context.name_revision = entry->record.name_revision();
     context.indexes.assign(entry->record.indexes().begin(), entry->record.indexes().end());

@@ -5,6 +5,7 @@
 #include "common/base/status.h"
 #include "common/base/strings.h"
 #include "common/runtime/logging.h"
+#include "migration/batches.h"
 #include "migration/coordinator.h"
 
 namespace terrane::migration {
@@ -89,6 +90,7 @@ void CoordinatorLoop::Look(uint64_t id) {
   MoveTask& task = tasks_[id];
   // A move that is still `planned` counts too: it may have taken another move's turn and then been aborted.
   const bool was_undecided = task.generation != 0 && BeforeCommit(StageOf(task.record));
+  const bool leaves_its_place = record->batch() != 0 && HasCopied(*record) && !HasCopied(task.record);
   const bool is_newly_paused = record->paused() && !task.record.paused();
   if (task.Update(*record, ++generations_, clock_->Now())) {
     LogInfo("coordinator", "the move entered a stage",
@@ -109,7 +111,7 @@ void CoordinatorLoop::Look(uint64_t id) {
     std::lock_guard lock(progress_mutex_);
     progress_[id] = {task.Progress(), task.last_progress, Phase::Of(task.record)};
   }
-  if (is_newly_paused || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
+  if (is_newly_paused || leaves_its_place || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
 }
 
 void CoordinatorLoop::Forget(uint64_t id, const std::optional<v1::Migration>& record) {

@@ -13,6 +13,7 @@ void MoveQueue::Note(const v1::Migration& record, bool proposing) {
   const Line line(record.source(), record.target());
   if (stage != Stage::kPlanned || proposing) {
     if (record.fold() != 0 && stage != Stage::kCopying) return;
+    if (record.batch() != 0 && stage == Stage::kCatchingUp) return;  // it may wait there for the others of its batch
     under_way_[record.id()] = {
         .line = line, .copies = stage == Stage::kCopying && !record.paused(), .folds = record.fold() != 0};
   } else if (!record.paused() && record.fold() == 0) {

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/strings.h"
+#include "migration/batches.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {
@@ -85,7 +86,7 @@ void NameSilentShard(StageContext& context) {
   const Observations& seen = context.seen;
   const Stage stage = StageOf(context.record);
   const bool polls = stage == Stage::kCopying || stage == Stage::kVerifying ||
-                     (stage == Stage::kCatchingUp && !seen.context.waits_in_fold);
+                     (stage == Stage::kCatchingUp && !seen.context.waits_in_batch);
   if (!polls) return;
   if (seen.target_silent) {
     context.Wait(StrCat("shard ", context.record.target(), " does not answer; ", context.plan->waiting));
@@ -299,6 +300,8 @@ v1::MoveRef StageContext::Ref() const {
 v1::MovePace StageContext::Pace() const {
   v1::MovePace pace = seen.pace;
   pace.set_paused(record.paused());
+  // A move within a shard brings no relief.
+  pace.set_urgent(seen.import && seen.import->source_needs_relief() && record.source() != record.target());
   return pace;
 }
 
@@ -324,7 +327,7 @@ v1::ImportStep StageContext::ImportRequest() const {
   for (const std::string& endpoint : seen.context.source_endpoints) step.add_source_endpoints(endpoint);
   *step.mutable_pace() = Pace();
   // Until then the verification may still find a difference, and repair it.
-  step.set_waits(record.fold() != 0 && (!record.fold_copied() || seen.context.waits_in_fold));
+  step.set_waits(BatchOf(record) != 0 && (!record.fold_copied() || seen.context.waits_in_batch));
   step.set_standby(WaitsForWish(record) && seen.verify && seen.verify->equal());
   return step;
 }
@@ -356,7 +359,7 @@ v1::PrepareStep StageContext::PrepareRequest(uint64_t pin) const {
   entry->set_shard_key(seen.context.shard_key);
   entry->set_pin(pin);
   entry->set_standby(record.reverses() != 0);
-  entry->set_shared(record.partner() != 0 || record.fold() != 0);
+  entry->set_shared(record.partner() != 0 || BatchOf(record) != 0);
   return step;
 }
 

@@ -58,8 +58,8 @@ struct MoveContext {
   std::optional<v1::WriteGate> write_gate{};
   bool may_have_locks = false;  // the feature level has transactions over several shards
   std::optional<v1::CollectionOptions> options{};
-  bool waits_in_fold = false;  // see folds.h
-  uint64_t name_revision = 0;  // as in v1::Collection
+  bool waits_in_batch = false;  // see batches.h
+  uint64_t name_revision = 0;   // as in v1::Collection
 };
 
 struct Observations {

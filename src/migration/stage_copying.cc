@@ -1,6 +1,7 @@
 // PLANNED, PREPARING, COPYING and CATCHING_UP. No request waits for these stages. To undo them, only a pin and a copy
 // that serves nothing must be removed.
 #include "common/base/strings.h"
+#include "migration/batches.h"
 #include "migration/stage_steps.h"
 
 namespace terrane::migration {
@@ -18,7 +19,8 @@ constexpr int64_t kCloseEntries = 200;
 }  // namespace
 
 void PlanPlanned(StageContext& context) {
-  if (context.seen.context.waits_in_fold) return context.Wait("waits until earlier moves of its fold have copied");
+  if (context.seen.context.waits_in_batch)
+    return context.Wait(StrCat("waits until earlier moves of its ", KindOfBatch(context.record), " have copied"));
   // The two moves of a merge wait for each other, so they take one turn together.
   const std::optional<Stage> partner = context.seen.context.partner;
   if (!context.seen.admitted && partner.value_or(Stage::kPlanned) == Stage::kPlanned)
@@ -83,9 +85,9 @@ void PlanCatchingUp(StageContext& context) {
   const Observations& seen = context.seen;
   std::string why;
   if (context.RefusedForGood(StepKind::kImport, &why)) return context.EndAttempt(/*abort=*/true, why);
-  if (seen.context.waits_in_fold) {
-    return context.Wait(record.fold_copied() ? "waits until earlier moves of its fold have switched"
-                                             : "waits until all moves of its fold have copied");
+  if (seen.context.waits_in_batch) {
+    return context.Wait(StrCat("waits until ", record.fold_copied() ? "earlier" : "all", " moves of its ",
+                               KindOfBatch(record), record.fold_copied() ? " have switched" : " have copied"));
   }
   context.Wait("the target applies what was written since it copied");
   const bool told = HasEndedLastAttempt(context);

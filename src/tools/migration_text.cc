@@ -201,6 +201,9 @@ std::vector<std::string> ShowLines(const v1::ShowMigrationResponse& response, co
   if (m.partner() != 0) lines.push_back(StrCat(Label("merge"), "with the chunk of move ", m.partner()));
   if (m.fold() != 0)
     lines.push_back(StrCat(Label("fold"), "moves ", m.fold(), " to ", m.fold() + m.fold_moves() - 1, " fill one copy"));
+  if (m.batch() != 0)
+    lines.push_back(
+        StrCat(Label("batch"), "moves ", m.batch(), " to ", m.batch() + m.fold_moves() - 1, " fill one copy"));
   if (!m.cause().empty()) lines.push_back(Label("balancer") + m.cause());
   if (ended || HasOpenWindow(m)) {
     for (std::string& line : ResultLines(response)) lines.push_back(std::move(line));

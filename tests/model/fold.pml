@@ -1,4 +1,5 @@
-/* fold.pml: several moves fill one copy on their own shard. move.pml has the switch of each one.
+/* fold.pml: the moves of a batch or fold fill one copy. The model has only their target, so it holds for any sources.
+ * move.pml has the switch of each one.
  *
  * Modelled: the records of three moves, of which an operator may abort any at any time; a shard that logs their steps late; segments
  * that arrive late, also after their move was aborted; the removal of the whole copy when its last record has gone.

@@ -19,6 +19,7 @@ from pathlib import Path
 import archives
 import audit_lines
 import backups
+import batches
 import blocked_queries
 import bulk_writes
 import causal_order
@@ -155,6 +156,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "DamagedLoneNodeKeepsItsData": unequal_replicas.damaged_lone_node_keeps_its_data,
     "FoundersOfGrownGroupsStartFromTheirPeers": unequal_replicas.founders_of_grown_groups_start_from_their_peers,
     "UpgradeNamesAnOldLeader": unequal_replicas.upgrade_names_an_old_leader,
+    "BatchesOutlastKills": batches.outlast_kills,
+    "BatchesBeginAnewAfterAMoveByHand": batches.begin_anew_after_a_move_by_hand,
     "FoldsOutlastKills": folds.outlast_kills,
     "FoldsYieldToMovesAndRollbacks": folds.yield_to_moves_and_rollbacks,
     "FoldsKeepOpenTransactions": folds.keep_open_transactions,

@@ -7,7 +7,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/units.h"
-#include "common/limits/fold_limits.h"
+#include "common/limits/batch_limits.h"
 
 namespace terrane::balancer {
 namespace {
@@ -27,11 +27,6 @@ struct StoredCopies {
   float still_seconds = std::numeric_limits<float>::max();
 };
 
-int64_t LargestCopy(const Shard& shard, const Policy& policy) {
-  constexpr int64_t kCopiesOfAFullDisk = 32;
-  return policy.fold_bytes > 0 ? policy.fold_bytes : shard.disk_bytes / kCopiesOfAFullDisk;
-}
-
 // The new copy lies beside the old ones for a while, and so do the files that sort its indexes.
 int64_t RoomForAFold(const Shard& shard, const Policy& policy) {
   if (shard.disk_bytes == 0) return std::numeric_limits<int64_t>::max();
@@ -47,7 +42,7 @@ std::vector<const StoredCopy*> ChooseCopies(std::vector<const StoredCopy*> small
   int64_t weight = 0;
   size_t chunks = 0;
   for (const StoredCopy* copy : small) {
-    if (bytes + copy->bytes > most_bytes || chunks + copy->chunks.size() > kMostMovesOfAFold) continue;
+    if (bytes + copy->bytes > most_bytes || chunks + copy->chunks.size() > kMostMovesOfABatch) continue;
     chosen.push_back(copy);
     bytes += copy->bytes;
     weight += copy->Weight();
@@ -63,7 +58,7 @@ Fold FoldOf(const StoredCopies& copies, const Shard& shard, const Policy& policy
   const int64_t largest = LargestCopy(shard, policy);
   std::vector<const StoredCopy*> small;
   for (const auto& [id, copy] : copies.by_id) {
-    if (!copy.busy && 2 * copy.bytes <= largest && 2 * copy.chunks.size() <= kMostMovesOfAFold) small.push_back(&copy);
+    if (!copy.busy && 2 * copy.bytes <= largest && 2 * copy.chunks.size() <= kMostMovesOfABatch) small.push_back(&copy);
   }
   auto wait = static_cast<float>(policy.fold_after.count());
   if (small.size() >= kManyCopies) wait /= static_cast<float>(kManyCopies);

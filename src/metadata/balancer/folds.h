@@ -1,7 +1,7 @@
 // Chooses which copies a shard folds into one. Pure.
 //
-// Each move makes a copy with indexes of its own, and a lookup without the shard key searches them all. So a shard with a
-// thousand moved chunks would be a thousand times slower than one that was loaded directly.
+// Each move or batch makes a copy with indexes of its own, and a lookup without the shard key searches them all. So a shard
+// with a thousand moved chunks would be a thousand times slower than one that was loaded directly.
 #pragma once
 
 #include <cstdint>

@@ -25,6 +25,19 @@ Band BandOf(double total, size_t shards, int64_t percent, int64_t least) {
 
 }  // namespace
 
+std::vector<UnitsOfCopy> GroupByCopy(const Snapshot& snapshot, std::vector<const Unit*> units) {
+  const auto copy_of = [&](const Unit* unit) { return snapshot.chunks[unit->chunk].copy; };
+  std::ranges::stable_sort(units, {}, copy_of);
+  std::vector<UnitsOfCopy> copies;
+  for (const Unit* const unit : units) {
+    if (copies.empty() || copy_of(&copies.back().sum) != copy_of(unit)) copies.push_back({{}, {.chunk = unit->chunk}});
+    copies.back().units.push_back(unit);
+    copies.back().sum.bytes += unit->bytes;
+    copies.back().sum.load += unit->load;
+  }
+  return copies;
+}
+
 Ledger::Ledger(const Snapshot& snapshot, const Policy& policy)
     : snapshot_(snapshot), policy_(policy), taken_(snapshot.chunks.size()), units_(snapshot.shards.size()) {
   splitting_load_.resize(snapshot.shards.size());

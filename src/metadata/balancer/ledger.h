@@ -22,6 +22,15 @@ struct Unit {
   bool off = false;
 };
 
+// The units that one copy stores, in key order. When all leave, their shard drops whole files. When only some leave, it must
+// also rewrite the copy's indexes.
+struct UnitsOfCopy {
+  std::vector<const Unit*> units;
+  Unit sum;  // with the first chunk
+};
+// In the order of the copies' ids.
+std::vector<UnitsOfCopy> GroupByCopy(const Snapshot& snapshot, std::vector<const Unit*> units);
+
 class Ledger {
  public:
   static constexpr int kNoZone = -1;

@@ -4,14 +4,19 @@
 // takes neither shard out of the band on the other side. So no move undoes another. A chunk that is too large for that is
 // split. Moves for bytes never take a shard's load out of its band, so the two goals do not fight.
 //
+// For bytes, whole copies leave first, and then the chunks of one copy after the other. A source stays with one target for as
+// long as that takes more, so that its moves form few batches.
+//
 // A collection with shares is evened by itself, and the goal for bytes leaves it alone. Only its hot chunks move for load,
 // and only those are bound by the band of the load.
 #include <algorithm>
+#include <iterator>
 #include <optional>
 #include <queue>
+#include <utility>
 
+#include "common/base/random.h"
 #include "metadata/balancer/goals.h"
-#include "metadata/balancer/ring.h"
 
 namespace terrane::balancer {
 namespace {
@@ -42,29 +47,39 @@ class Leveler {
                                      : load_) {}
 
   void Run() {
-    std::priority_queue<std::pair<double, ShardIndex>> sources;
-    std::vector<ShardIndex> below;
     for (const ShardIndex shard : ledger_.Pool(zone_)) {
-      // The parts of a hot chunk are a cheaper relief than all the other chunks of its shard.
-      const bool waits = kind_ == Kind::kLoad && ledger_.SplittingLoad(shard) > load_.width;
-      if (ValueOf(shard) > band_.mean && !waits) sources.emplace(ValueOf(shard), shard);
-      if (ValueOf(shard) >= band_.mean || !ledger_.HasRoom(shard, 1, ledger_.comfortable_percent())) continue;
-      targets_.emplace(ValueOf(shard), shard);
-      below.push_back(shard);
+      if (ValueOf(shard) < band_.mean && ledger_.HasRoom(shard, 1, ledger_.comfortable_percent()))
+        targets_.emplace(ValueOf(shard), shard);
     }
-    while (!sources.empty() && !targets_.empty() && Wants(sources.top().second, targets_.begin()->second)) {
-      if (by_bytes() && !ring_) ring_.emplace(snapshot_, below);
-      const ShardIndex source = sources.top().second;
-      sources.pop();
-      if (GiveOne(source) && ValueOf(source) > band_.mean) sources.emplace(ValueOf(source), source);
-    }
+    if (by_bytes()) AskSources(&Leveler::GiveCopy);
+    AskSources(&Leveler::GiveOne);
   }
 
  private:
   struct Offers {
-    std::vector<const Unit*> units;   // the best last
-    const Unit* too_large = nullptr;  // the smallest one that can be split
+    std::vector<UnitsOfCopy> copies;  // only for bytes; the best last, like the next one
+    std::vector<const Unit*> units;
+    const Unit* too_large = nullptr;   // the smallest one that can be split
+    std::optional<ShardIndex> target;  // of the source's last move for bytes
   };
+
+  // The fullest source gives first. `give` returns false if the source has nothing more.
+  void AskSources(bool (Leveler::*give)(ShardIndex, Offers*)) {
+    std::priority_queue<std::pair<double, ShardIndex>> sources;
+    for (const ShardIndex shard : ledger_.Pool(zone_)) {
+      // The parts of a hot chunk are a cheaper relief than all the other chunks of its shard.
+      const bool waits = kind_ == Kind::kLoad && ledger_.SplittingLoad(shard) > load_.width;
+      if (ValueOf(shard) > band_.mean && !waits) sources.emplace(ValueOf(shard), shard);
+    }
+    while (!sources.empty() && !targets_.empty() && Wants(sources.top().second, targets_.begin()->second)) {
+      const ShardIndex source = sources.top().second;
+      sources.pop();
+      const auto [offers, is_new] = offers_.try_emplace(source);
+      if (is_new) offers->second = OffersOf(source);
+      if ((this->*give)(source, &offers->second) && ValueOf(source) > band_.mean)
+        sources.emplace(ValueOf(source), source);
+    }
+  }
 
   bool by_bytes() const { return kind_ == Kind::kBytes || kind_ == Kind::kShares; }
   Goal goal() const { return shares_ != nullptr ? Goal::kShares : by_bytes() ? Goal::kBytes : Goal::kLoad; }
@@ -99,33 +114,42 @@ class Leveler {
            unit.load >= static_cast<double>(ledger_.policy().least_load) / 100;
   }
 
-  // For bytes: the nearest to a target on the ring. For load: the most requests for each byte.
   Offers OffersOf(ShardIndex source) const {
-    std::vector<std::pair<double, const Unit*>> ranked;
+    Offers offers;
     for (const Unit& unit :
          shares_ != nullptr ? ledger_.UnitsOn(source, collection_) : std::span(ledger_.UnitsOn(source))) {
-      if (unit.pinned || unit.off || unit.resting || ledger_.ZoneNumber(unit.chunk) != zone_ ||
-          !IsWorthMoving(unit, source))
-        continue;
-      ranked.emplace_back(ring_ ? -static_cast<double>(ring_->DistanceFrom(Ring::PositionOf(snapshot_, unit.chunk)))
-                                : unit.load / static_cast<double>(unit.bytes + 1),
-                          &unit);
+      if (ledger_.IsFree(unit.chunk) && !unit.pinned && !unit.off && !unit.resting &&
+          ledger_.ZoneNumber(unit.chunk) == zone_ && IsWorthMoving(unit, source))
+        offers.units.push_back(&unit);
     }
-    std::ranges::sort(ranked);
-    Offers offers;
-    for (const auto& [rank, unit] : ranked) offers.units.push_back(unit);
+    if (!by_bytes()) {
+      std::ranges::stable_sort(offers.units, {},
+                               [](const Unit* unit) { return unit->load / static_cast<double>(unit->bytes + 1); });
+      return offers;
+    }
+    offers.copies = GroupByCopy(snapshot_, std::exchange(offers.units, {}));
+    // A part of a small copy is cheaper to remove than a part of a large one.
+    std::ranges::stable_sort(offers.copies, std::greater(), [](const UnitsOfCopy& copy) { return copy.sum.bytes; });
+    for (const UnitsOfCopy& copy : offers.copies) std::ranges::copy(copy.units, std::back_inserter(offers.units));
+    // Whole copies go in a mixed order, so that a new shard gets a part of each collection.
+    std::ranges::sort(offers.copies, {},
+                      [this](const UnitsOfCopy& copy) { return Random(snapshot_.chunks[copy.sum.chunk].copy).Next(); });
     return offers;
   }
 
-  bool Fits(const Unit& unit, ShardIndex source, ShardIndex target) const {
+  bool KeepsToTheBand(const Unit& unit, ShardIndex source, ShardIndex target) const {
     const double weight = WeightOf(unit);
-    if (weight >= ValueOf(source) - ValueOf(target)) return false;
     // Bytes that pass the mean would often have to move again.
     const double slack = by_bytes() ? band_.width / 2 : band_.width;
-    if (ValueOf(target) + weight <= band_.mean + slack && ValueOf(source) - weight >= band_.mean - slack) return true;
+    return weight < ValueOf(source) - ValueOf(target) && ValueOf(target) + weight <= band_.mean + slack &&
+           ValueOf(source) - weight >= band_.mean - slack;
+  }
+
+  bool Fits(const Unit& unit, ShardIndex source, ShardIndex target) const {
     const bool stays_whole =
         !ledger_.IsDivisible(unit.chunk) || (!by_bytes() && snapshot_.chunks[unit.chunk].shape == Shape::kOneKey);
-    return stays_whole && weight <= kPartOfGap * (ValueOf(source) - ValueOf(target));
+    const double gap = ValueOf(source) - ValueOf(target);
+    return KeepsToTheBand(unit, source, target) || (stays_whole && gap > 0 && WeightOf(unit) <= kPartOfGap * gap);
   }
 
   bool Allows(const Unit& unit, ShardIndex source, ShardIndex target) const {
@@ -136,11 +160,9 @@ class Leveler {
            ledger_.sums(source).load - unit.load >= load_.low();
   }
 
-  std::optional<ShardIndex> TargetFor(const Unit& unit, ShardIndex source) const {
-    const auto takes = [&](ShardIndex target) { return Fits(unit, source, target) && Allows(unit, source, target); };
-    if (ring_ && snapshot_.collections[snapshot_.chunks[unit.chunk].collection].hashed) {
-      if (const auto owner = ring_->Owner(Ring::PositionOf(snapshot_, unit.chunk), takes)) return owner;
-    }
+  template <typename Takes>
+  std::optional<ShardIndex> TargetFor(const Offers& offers, const Takes& takes) const {
+    if (offers.target && takes(*offers.target)) return offers.target;
     constexpr int kTargetsToTry = 8;
     int tried = 0;
     for (const auto& [value, target] : targets_) {
@@ -150,29 +172,45 @@ class Leveler {
     return std::nullopt;
   }
 
-  // Returns false if the source has nothing more to give.
-  bool GiveOne(ShardIndex source) {
-    const auto [entry, is_new] = offers_.try_emplace(source);
-    Offers& offers = entry->second;
-    if (is_new) offers = OffersOf(source);
+  void Move(const Unit& unit, ShardIndex source, ShardIndex target, Offers* offers) {
+    targets_.erase({ValueOf(target), target});
+    ledger_.Add(StepFor(Step::Kind::kMove, unit, source, target));
+    if (ValueOf(target) < band_.mean) targets_.emplace(ValueOf(target), target);
+    if (by_bytes()) offers->target = target;
+  }
+
+  bool GiveCopy(ShardIndex source, Offers* offers) {
+    while (!offers->copies.empty()) {
+      const UnitsOfCopy copy = std::move(offers->copies.back());
+      offers->copies.pop_back();
+      const std::optional<ShardIndex> target = TargetFor(*offers, [&](ShardIndex shard) {
+        return KeepsToTheBand(copy.sum, source, shard) && Allows(copy.sum, source, shard);
+      });
+      if (!target) continue;
+      for (const Unit* const unit : copy.units) Move(*unit, source, *target, offers);
+      return true;
+    }
+    return false;
+  }
+
+  bool GiveOne(ShardIndex source, Offers* offers) {
     const ShardIndex least = targets_.begin()->second;
-    while (!offers.units.empty()) {
-      const Unit& unit = *offers.units.back();
-      offers.units.pop_back();
+    while (!offers->units.empty()) {
+      const Unit& unit = *offers->units.back();
+      offers->units.pop_back();
       if (!ledger_.IsFree(unit.chunk)) continue;
-      if (const std::optional<ShardIndex> target = TargetFor(unit, source)) {
-        targets_.erase({ValueOf(*target), *target});
-        ledger_.Add(StepFor(Step::Kind::kMove, unit, source, *target));
-        if (ValueOf(*target) < band_.mean) targets_.emplace(ValueOf(*target), *target);
+      const auto takes = [&](ShardIndex shard) { return Fits(unit, source, shard) && Allows(unit, source, shard); };
+      if (const std::optional<ShardIndex> target = TargetFor(*offers, takes)) {
+        Move(unit, source, *target, offers);
         return true;
       }
-      const bool smaller = offers.too_large == nullptr || WeightOf(unit) < WeightOf(*offers.too_large);
+      const bool smaller = offers->too_large == nullptr || WeightOf(unit) < WeightOf(*offers->too_large);
       if (smaller && CanSplit(unit) && !Fits(unit, source, least) && PartMayMove(unit, source, least))
-        offers.too_large = &unit;
+        offers->too_large = &unit;
     }
     // Many shards within the band could serve one target, and a split on one of them is enough.
-    if (offers.too_large != nullptr && (ValueOf(source) > band_.high() || !std::exchange(has_split_, true)))
-      ledger_.Add(StepFor(Step::Kind::kSplit, *offers.too_large, source, least));
+    if (offers->too_large != nullptr && (ValueOf(source) > band_.high() || !std::exchange(has_split_, true)))
+      ledger_.Add(StepFor(Step::Kind::kSplit, *offers->too_large, source, least));
     return false;
   }
 
@@ -199,7 +237,6 @@ class Leveler {
   const Band bytes_;
   const Band band_;
   std::set<std::pair<double, ShardIndex>> targets_;  // below the mean
-  std::optional<Ring> ring_;                         // of the first targets; only for bytes
   std::map<ShardIndex, Offers> offers_;
   bool has_split_ = false;
 };

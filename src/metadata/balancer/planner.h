@@ -87,6 +87,12 @@ inline int64_t LargestChunk(const Collection& collection, const Policy& policy) 
   return collection.chunk_bytes > 0 ? collection.chunk_bytes : policy.chunk_bytes;
 }
 
+// Neither a batch nor a fold makes a larger one.
+inline int64_t LargestCopy(const Shard& shard, const Policy& policy) {
+  constexpr int64_t kCopiesOfAFullDisk = 32;
+  return policy.fold_bytes > 0 ? policy.fold_bytes : shard.disk_bytes / kCopiesOfAFullDisk;
+}
+
 // The zone that holds the chunk's first key; null: none.
 const Zone* ZoneOf(const Snapshot& snapshot, ChunkIndex chunk);
 // The first border of a zone inside the chunk; empty: there is none.

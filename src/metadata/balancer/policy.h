@@ -49,6 +49,7 @@ struct Window {
 struct Policy {
   bool enabled = false;
   bool spreads = false;
+  bool batches = false;   // the feature level lets moves fill one copy together
   bool restores = false;  // a restore has not finished, and counts on its chunks
   std::optional<Window> window;
   int64_t moves_per_shard = 2;

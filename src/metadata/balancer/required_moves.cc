@@ -4,7 +4,6 @@
 #include <tuple>
 
 #include "metadata/balancer/goals.h"
-#include "metadata/balancer/ring.h"
 
 namespace terrane::balancer {
 namespace {
@@ -23,11 +22,12 @@ class Placer {
       const bool none = ledger_.Pool(ledger_.ZoneNumber(unit.chunk)).empty();
       return ledger_.Add(Obstacle{none ? Obstacle::Kind::kNoShard : Obstacle::Kind::kNoRoom, goal, unit.chunk});
     }
-    ledger_.Add(Step{.goal = goal,
-                     .chunk = unit.chunk,
-                     .target = *target,
-                     .of_source = ledger_.PercentOfDisk(ledger_.snapshot().chunks[unit.chunk].shard),
-                     .of_target = ledger_.PercentOfDisk(*target)});
+    last_ = Step{.goal = goal,
+                 .chunk = unit.chunk,
+                 .target = *target,
+                 .of_source = ledger_.PercentOfDisk(ledger_.snapshot().chunks[unit.chunk].shard),
+                 .of_target = ledger_.PercentOfDisk(*target)};
+    ledger_.Add(*last_);
   }
 
  private:
@@ -58,8 +58,8 @@ class Placer {
     return true;
   }
 
-  // The shard with the least share, or the owner on the ring unless that would pass the mean. Otherwise
-  // the emptiest shard that is not hot.
+  // The target of the last unit of the same copy, unless that would pass the mean. Otherwise the shard with the least share,
+  // or the emptiest one that is not hot.
   std::optional<ShardIndex> Choose(const Unit& unit, int64_t percent) {
     const Snapshot& snapshot = ledger_.snapshot();
     const Chunk& chunk = snapshot.chunks[unit.chunk];
@@ -72,17 +72,17 @@ class Placer {
     const auto stays_cool = [&](ShardIndex shard) {
       return unit.load == 0 || ledger_.sums(shard).load + unit.load <= ledger_.plan().load.high();
     };
-    if (const Shares* const shares = ledger_.SharesOf(chunk.collection)) {
+    const Shares* const shares = ledger_.SharesOf(chunk.collection);
+    if (last_ && snapshot.chunks[last_->chunk].copy == chunk.copy && ledger_.InZone(last_->target, zone)) {
+      const ShardIndex shard = last_->target;
+      const Band& band = shares != nullptr ? shares->band : ledger_.plan().bytes;
+      const int64_t bytes = shares != nullptr ? shares->bytes[shard] : ledger_.sums(shard).bytes;
+      if (may(shard) && stays_cool(shard) && static_cast<double>(bytes + unit.bytes) <= band.mean + band.width / 2)
+        return shard;
+    }
+    if (shares != nullptr) {
       const auto rank = [&](ShardIndex shard) { return std::pair(!may(shard), shares->bytes[shard]); };
       if (const ShardIndex least = std::ranges::min(ledger_.Pool(zone), {}, rank); may(least)) return least;
-    }
-    if (snapshot.collections[chunk.collection].hashed && zone == Ledger::kNoZone) {
-      if (!ring_) ring_.emplace(snapshot, ledger_.Pool(Ledger::kNoZone));
-      const auto owner = ring_->Owner(Ring::PositionOf(snapshot, unit.chunk), [&](ShardIndex shard) {
-        return may(shard) && stays_cool(shard) &&
-               static_cast<double>(ledger_.sums(shard).bytes + unit.bytes) <= ledger_.plan().bytes.mean;
-      });
-      if (owner) return owner;
     }
     constexpr int kShardsToTry = 16;
     std::optional<ShardIndex> emptiest;
@@ -99,14 +99,24 @@ class Placer {
   }
 
   Ledger& ledger_;
-  std::optional<Ring> ring_;
+  std::optional<Step> last_;            // move
   int64_t promised_ = 0;                // room for the parts of divided units
   std::map<int, int64_t> no_room_for_;  // by zone: the fewest bytes that have found no place
 };
 
-std::vector<Unit> LargestFirst(std::vector<Unit> units) {
-  std::ranges::stable_sort(units, std::greater(), &Unit::bytes);
-  return units;
+// Copy by copy, and in each the largest unit first too.
+std::vector<Unit> LargestFirst(const Snapshot& snapshot, const std::vector<Unit>& units) {
+  std::vector<const Unit*> all;
+  all.reserve(units.size());
+  for (const Unit& unit : units) all.push_back(&unit);
+  std::vector<UnitsOfCopy> copies = GroupByCopy(snapshot, std::move(all));
+  std::ranges::stable_sort(copies, std::greater(), [](const UnitsOfCopy& copy) { return copy.sum.bytes; });
+  std::vector<Unit> sorted;
+  for (UnitsOfCopy& copy : copies) {
+    std::ranges::stable_sort(copy.units, std::greater(), &Unit::bytes);
+    for (const Unit* const unit : copy.units) sorted.push_back(*unit);
+  }
+  return sorted;
 }
 
 // Where a pinned collection is, or else where one is moving, or else where the largest is. Null: all are leaving.
@@ -197,7 +207,7 @@ void Drain(Ledger& ledger) {
     }
   }
   Placer placer(&ledger);
-  for (const Unit& unit : LargestFirst(std::move(leaving)))
+  for (const Unit& unit : LargestFirst(ledger.snapshot(), leaving))
     placer.Place(unit, Goal::kDrain, ledger.policy().disk_limit_percent);
 }
 
@@ -219,7 +229,7 @@ void RelieveDisks(Ledger& ledger) {
       return !ledger.HasRoom(shard, -ledger.snapshot().shards[shard].freeing_bytes, ledger.full_percent());
     };
     if (!is_full()) continue;
-    for (const Unit& unit : LargestFirst(ledger.UnitsOn(shard))) {
+    for (const Unit& unit : LargestFirst(ledger.snapshot(), ledger.UnitsOn(shard))) {
       if (!is_full() || unit.bytes == 0) break;
       if (has_parts.contains(shard) && ledger.snapshot().CollectionOf(unit.chunk).unsharded) continue;
       if (ledger.IsFree(unit.chunk) && !unit.pinned && !unit.resting && !unit.off)

@@ -1,7 +1,10 @@
 // Says when the moves and merges of a plan may begin under the limits of the policy. Pure.
 #pragma once
 
+#include <algorithm>
 #include <cstdint>
+#include <map>
+#include <span>
 #include <vector>
 
 #include "metadata/balancer/planner.h"
@@ -23,14 +26,23 @@ class Turns {
 
   void Begin(ChunkIndex chunk, ShardIndex target) { Count(chunk, target, 1); }
   void End(ChunkIndex chunk, ShardIndex target) { Count(chunk, target, -1); }
+  // A batch holds its turns on the target until its last move has switched. It holds as many on each source, or one for each
+  // chunk if that is less.
+  void BeginBatch(std::span<const ChunkIndex> chunks, ShardIndex target, int64_t turns) {
+    std::map<ShardIndex, int64_t> moves_from;
+    for (const ChunkIndex chunk : chunks) ++moves_from[snapshot_.chunks[chunk].shard];
+    for (const auto& [source, moves] : moves_from) of_shard_[source] += kTinyMovesForOne * std::min(moves, turns);
+    of_shard_[target] += kTinyMovesForOne * turns;
+    total_ += kTinyMovesForOne * turns;
+  }
+
+  // How many moves may still begin, of chunks that are not tiny.
+  int64_t FreeOn(ShardIndex shard) const { return policy_.moves_per_shard - of_shard_[shard] / kTinyMovesForOne; }
+  int64_t FreeInCluster() const { return policy_.moves_in_cluster - total_ / kTinyMovesForOne; }
 
   bool Allow(const Step& step) const {
-    const auto has_place = [&](ShardIndex shard) {
-      return of_shard_[shard] < kTinyMovesForOne * policy_.moves_per_shard;
-    };
-    return total_ < kTinyMovesForOne * policy_.moves_in_cluster && has_place(step.target) &&
-           has_place(snapshot_.chunks[step.chunk].shard) &&
-           (step.kind != Step::Kind::kMerge || has_place(snapshot_.chunks[step.chunk + 1].shard));
+    return FreeInCluster() > 0 && FreeOn(step.target) > 0 && FreeOn(snapshot_.chunks[step.chunk].shard) > 0 &&
+           (step.kind != Step::Kind::kMerge || FreeOn(snapshot_.chunks[step.chunk + 1].shard) > 0);
   }
 
  private:

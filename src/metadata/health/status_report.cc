@@ -96,7 +96,7 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
     for (std::string& warning : WarningsAboutCopies(state)) response.add_warnings(std::move(warning));
     for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
     for (const auto& [id, record] : state.migrations()) {
-      if (migration::IsEnded(migration::StageOf(record)) || state.WaitsInFold(record)) continue;
+      if (migration::IsEnded(migration::StageOf(record)) || state.WaitsInBatch(record)) continue;
       v1::Migration& active = *response.add_active_migrations();
       active = record;
       const auto* entry = state.FindCollection(CollectionId(record.collection_id()));

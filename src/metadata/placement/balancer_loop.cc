@@ -15,6 +15,7 @@
 #include "metadata/placement/lost_chunks.h"
 #include "metadata/placement/spreading.h"
 #include "metadata/state/global_indexes.h"
+#include "migration/limits.h"
 #include "migration/ranges.h"
 #include "net/rpc/status.h"
 
@@ -151,6 +152,7 @@ bool BalancerLoop::FollowPlan(const Survey& survey, std::vector<Step> steps, con
   if (steps.empty()) return false;
   Running running{.turns = {survey.snapshot, survey.policy}, .moves = {}};
   for (const auto& [id, chunk] : survey.moving) running.Add(id, chunk, survey.snapshot.chunks[chunk].moving_to);
+  for (const auto& [id, batch] : survey.batches) running.turns.BeginBatch(batch.chunks, batch.target, batch.turns);
   const MonotonicTime outdated = node_.clock()->Now() + kLifeOfAPlan;
   while (BeginSteps(survey, &steps, &running)) {
     if (steps.empty() || node_.clock()->Now() >= outdated || !AwaitTurn(&running)) return true;
@@ -166,6 +168,7 @@ bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Ru
   bool waits = false;
   // A spread may build indexes, which is about as much work as a move.
   int64_t spreads = std::ranges::count(survey.snapshot.collections, true, &balancer::Collection::waits);
+  std::set<balancer::ChunkIndex> left_out = survey.just_moved;  // and those that a batch has taken
   for (const Step& step : *steps) {
     if (step.kind == Step::Kind::kSpread) {
       if (spreads++ < survey.policy.moves_in_cluster) BeginSpread(survey, step);
@@ -177,12 +180,19 @@ bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Ru
     }
     // The collections of a database leave one directly after the other.
     if (!step.follows) {
-      const bool rests = survey.just_moved.contains(step.chunk);
+      const bool rests = left_out.contains(step.chunk);
       has_begun = !rests && running->turns.Allow(step);
       waits = !rests && !has_begun && waiting.size() < kMostWaitingSteps;
     }
     if (waits) waiting.push_back(step);
     if (!has_begun) continue;
+    const balancer::Batch batch = balancer::ChooseBatch(survey.snapshot, survey.policy, running->turns,
+                                                        {&step, std::to_address(steps->cend())}, left_out);
+    // One chunk that cannot move must not hold up the others. So after a refusal, the first one tries alone.
+    if (batch.steps.size() > 1 && BeginBatch(survey, batch, running).ok()) {
+      for (const Step& taken : batch.steps) left_out.insert(taken.chunk);
+      continue;
+    }
     const absl::Status begun = BeginMove(survey, step, running);
     if (!begun.ok()) LogInfo("balancer", "could not begin a step", {{"step", NoteOf(survey, step)}, {"status", begun}});
     if (absl::IsUnavailable(begun)) return false;
@@ -257,6 +267,37 @@ absl::Status BalancerLoop::BeginMove(const Survey& survey, const Step& step, Run
   if (move.partner() != 0) running->Add(move.partner(), step.chunk + 1, step.target);
   LogInfo("balancer", "has begun a step", {{"step", note}});
   return absl::OkStatus();
+}
+
+absl::Status BalancerLoop::BeginBatch(const Survey& survey, const balancer::Batch& batch, Running* running) {
+  const Step& first = batch.steps.front();
+  const std::string note = StrCat(NoteOf(survey, first), ". ", balancer::Describe(batch));
+  const migration::Limits limits =
+      migration::ReadLimits([this](const std::string& name) { return node_.Setting(name); });
+  const int64_t turns = std::min({batch.turns, limits.moves_per_shard, limits.moves_in_cluster});
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.set_note(note);
+  v1::MetadataCommand::StartBatch& start = *command.mutable_start_batch();
+  start.set_target(survey.snapshot.shards[first.target].name);
+  start.set_turns(static_cast<uint32_t>(turns));
+  std::vector<v1::Chunk> chunks;
+  std::vector<balancer::ChunkIndex> indexes;
+  for (const Step& step : batch.steps) {
+    TERRANE_ASSIGN_OR_RETURN(const v1::Chunk chunk, Unchanged(survey, step.chunk));
+    start.set_collection_id(chunk.collection_id());
+    v1::MetadataCommand::StartBatch::Move& move = *start.add_moves();
+    *move.mutable_range() = chunk.range();
+    move.set_expected_token(chunk.token());
+    move.set_cause("the chunk " + balancer::Describe(survey.snapshot, survey.policy, step));
+    chunks.push_back(chunk);
+    indexes.push_back(step.chunk);
+  }
+  const absl::Status begun =
+      chunks_.CommitFor(chunks, std::move(command), node_.clock()->Now() + kTimeForAStep).status();
+  LogInfo("balancer", begun.ok() ? "has begun a step" : "could not begin a step", {{"step", note}, {"status", begun}});
+  if (begun.ok()) running->turns.BeginBatch(indexes, first.target, turns);
+  return begun;
 }
 
 void BalancerLoop::BeginSpread(const Survey& survey, const Step& step) {

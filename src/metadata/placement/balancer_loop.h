@@ -11,6 +11,7 @@
 #include "common/base/mutex.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/loop_thread.h"
+#include "metadata/balancer/batches.h"
 #include "metadata/placement/survey.h"
 
 namespace terrane::metadata {
@@ -54,6 +55,7 @@ class BalancerLoop {
   // Waits a moment for moves to be committed, and removes them. Returns false if none was, or one was aborted.
   bool AwaitTurn(Running* running);
   absl::Status BeginMove(const Survey& survey, const balancer::Step& step, Running* running);
+  absl::Status BeginBatch(const Survey& survey, const balancer::Batch& batch, Running* running);
   void BeginSpread(const Survey& survey, const balancer::Step& step);
   void BeginSplit(const Survey& survey, const balancer::Step& step);
   // The chunk as the state has it now. kAborted: it has changed since the survey.

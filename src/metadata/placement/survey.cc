@@ -23,6 +23,8 @@ namespace {
 constexpr std::chrono::seconds kTimeToMeasure(2);
 // A shard that is silent for less than this may be electing a leader.
 constexpr std::chrono::seconds kShortSilence(60);
+// After this time, one of its shards is probably gone, and must not block the others.
+constexpr std::chrono::seconds kTimeToAbortABatch(10);
 constexpr std::chrono::minutes kStaysIndivisible(10);
 // A shard removes an old copy in its own time, and its files shrink only with compactions.
 constexpr std::chrono::minutes kTimeToFreeSpace(10);
@@ -255,11 +257,24 @@ class Surveyor::Reader {
     if (since_move < kBetweenRequiredMoves) survey_.just_moved.insert(index);
     if (is_undecided && !is_in_fold && move->reverses() == 0) {
       chunk.moving_to = NumberOf(move->target());
-      if (!move->paused() || move->stage() != v1::Migration::PLANNED) survey_.moving[move->id()] = index;
+      const bool counts = !move->paused() || move->stage() != v1::Migration::PLANNED;
+      if (counts && move->batch() == 0) survey_.moving[move->id()] = index;
+      if (counts && move->batch() != 0) CountInBatch(*move, index);
     }
+    // The moves of an aborted batch end one by one, and the next batch should have all their chunks again.
+    if (move != nullptr && move->aborted_with_batch() &&
+        survey_.wall - WallTime(move->stage_since_ms()) < kTimeToAbortABatch)
+      CountInBatch(*move, index);
     if (const auto report = measures_.find(record.shard()); report != measures_.end())
       AddFigures(MeasuresOf(report->second, record), name, index, &chunk);
     snapshot_.chunks.push_back(std::move(chunk));
+  }
+
+  void CountInBatch(const v1::Migration& move, balancer::ChunkIndex chunk) {
+    Survey::RunningBatch& batch = survey_.batches[move.batch()];
+    batch.chunks.push_back(chunk);
+    batch.target = NumberOf(move.target());
+    batch.turns = move.batch_turns();
   }
 
   void AddFigures(const std::vector<const v1::ChunkMeasure*>& parts, const ChunkFrontend::ChunkName& name,
@@ -300,6 +315,7 @@ balancer::Policy PolicyOf(const Node& node) {
   return node.Read([](const State& state) {
     balancer::Policy policy = balancer::ReadPolicy([&](const std::string& name) { return state.Setting(name); });
     policy.spreads = policy.spreads && state.feature_level() >= kVersion02Level;
+    policy.batches = state.feature_level() >= kVersion03Level;
     return policy;
   });
 }

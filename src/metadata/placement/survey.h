@@ -23,6 +23,12 @@ using QueriesOfCollection = std::function<workload::QueryList(const std::string&
 
 // The state may have changed while this was made. So each command that follows from it names its preconditions.
 struct Survey {
+  struct RunningBatch {
+    std::vector<balancer::ChunkIndex> chunks;  // that have not switched yet
+    balancer::ShardIndex target = 0;
+    int64_t turns = 0;
+  };
+
   balancer::Snapshot snapshot;
   balancer::Policy policy;
   WallTime wall{0};
@@ -30,6 +36,7 @@ struct Survey {
   std::vector<v1::Shard> shards;                          // the same
   std::vector<v1::Migration> open_moves;                  // that have not ended
   std::map<uint64_t, balancer::ChunkIndex> moving;        // by id: the moves that count against the limits
+  std::map<uint64_t, RunningBatch> batches;               // the same for batches, whose moves are not in `moving`
   std::map<balancer::ChunkIndex, uint64_t> folding;       // the moves of folds that can still be aborted
   std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
   std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves

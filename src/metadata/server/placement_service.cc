@@ -14,6 +14,7 @@
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/zone_checks.h"
+#include "migration/batches.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/placement.stubs.h"
 
@@ -150,9 +151,10 @@ class PlacementService final : public v1::Placement::CallbackService {
   }
 
   static std::string OutcomeOf(const State& state, const v1::Migration& first) {
-    if (first.fold() == 0) return std::string(migration::NameOf(migration::StageOf(first)));
+    const uint64_t batch = migration::BatchOf(first);
+    if (batch == 0) return std::string(migration::NameOf(migration::StageOf(first)));
     std::map<std::string_view, int> stages;
-    for (uint64_t id = first.fold(); id < first.fold() + first.fold_moves(); ++id) {
+    for (uint64_t id = batch; id < batch + first.fold_moves(); ++id) {
       if (const v1::Migration* const move = state.FindMigration(id))
         ++stages[migration::NameOf(migration::StageOf(*move))];
     }

@@ -4,6 +4,7 @@
 
 #include "common/limits/feature_level.h"
 #include "metadata/state/transition.h"
+#include "migration/batches.h"
 #include "migration/receipt.h"
 
 namespace terrane::metadata {
@@ -50,7 +51,7 @@ void Transition::FreeChunk(const v1::Migration& record) {
   v1::Chunk* chunk = FindExact(record.collection_id(), record.range());
   if (chunk == nullptr || chunk->migration_id() != record.id()) return;
   chunk->clear_migration_id();
-  if (record.fold() == 0) chunk->set_moved_ms(PlacementTime());
+  if (record.fold() == 0 && !record.aborted_with_batch()) chunk->set_moved_ms(PlacementTime());
 }
 
 void Transition::Abort(v1::Migration* record, const std::string& why) {
@@ -198,9 +199,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
                            StrCat("migration ", partner->id(), " is still copying"));
   }
-  if (command.to() == v1::Migration::VERIFYING && record->fold() != 0 && !record->fold_copied()) {
+  if (command.to() == v1::Migration::VERIFYING && migration::BatchOf(*record) != 0 && !record->fold_copied()) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           "another move of its fold is still copying");
+                           StrCat("another move of its ", migration::KindOfBatch(*record), " is still copying"));
   }
   Change();
   const v1::Migration& update = command.update();
@@ -291,7 +292,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CommitMigration& comma
   if (command.has_figures()) *record->mutable_figures() = command.figures();
   record->clear_reason();
   EnterStage(record, Stage::kCommitted);
-  if (record->fold() != 0) FollowFold(*record);
+  if (migration::BatchOf(*record) != 0) FollowBatch(*record);
   Tell(*chunk);
   Tell(*record);
   Answer(*record);

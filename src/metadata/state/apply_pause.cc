@@ -37,10 +37,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::PauseMigration& comman
   if (record->abort_requested()) return refuse("being aborted");
   if (record->reverses() != 0) return refuse(StrCat("the way back of migration ", record->reverses()));
   TERRANE_RETURN_IF_ERROR(SetPaused(record, !command.resume()));
-  // The moves of a merge or fold wait for each other, and share the build of their indexes.
+  // The moves of a merge or batch wait for each other, and share the build of their indexes.
   if (v1::Migration* const partner = FindMigration(record->partner()))
     TERRANE_RETURN_IF_ERROR(SetPaused(partner, !command.resume()));
-  for (v1::Migration* const other : MovesOfFold(*record)) TERRANE_RETURN_IF_ERROR(SetPaused(other, !command.resume()));
+  for (v1::Migration* const other : MovesOfBatch(*record)) TERRANE_RETURN_IF_ERROR(SetPaused(other, !command.resume()));
   Answer(*record);
   return absl::OkStatus();
 }

@@ -4,6 +4,7 @@
 #include "cluster/routing/expected_zones.h"
 #include "metadata/state/transition.h"
 #include "metadata/state/zone_checks.h"
+#include "migration/batches.h"
 
 namespace terrane::metadata {
 
@@ -44,7 +45,7 @@ void Transition::Join(v1::Chunk* left) {
 }
 
 void Transition::FollowPartner(const v1::Migration& record) {
-  if (record.fold() != 0) return FollowFold(record);
+  if (migration::BatchOf(record) != 0) return FollowBatch(record);
   v1::Migration* const partner = FindMigration(record.partner());
   if (partner == nullptr) return;
   Tell(*partner);

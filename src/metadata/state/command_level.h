@@ -152,6 +152,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kSwitchLibraries:
       return kVersion02Level;
     case Command::kChangeStep:
+    case Command::kStartBatch:
       return kVersion03Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/base/strings.h"
+#include "migration/batches.h"
 #include "migration/ranges.h"
 #include "migration/receipt.h"
 #include "migration/stages.h"
@@ -64,8 +65,8 @@ void CheckCopies(const v1::MetadataState& state, std::vector<std::string>* broke
   std::set<uint32_t> targets;
   for (const auto& record : state.migrations()) {
     if (record.reverses() != 0) continue;  // it returns to the copy from which the chunk came
-    const bool shares = record.partner() != 0 || record.fold() != 0;
-    const bool follows = shares && std::max(record.partner(), record.fold()) < record.id();
+    const bool shares = record.partner() != 0 || migration::BatchOf(record) != 0;
+    const bool follows = shares && std::max(record.partner(), migration::BatchOf(record)) < record.id();
     if ((!targets.insert(record.target_copy()).second && !follows) || record.target_copy() >= state.next_copy_id()) {
       broken->push_back(
           StrCat("M3: copy ", record.target_copy(), " of migration ", record.id(), " was issued twice or never"));

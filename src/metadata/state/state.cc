@@ -135,6 +135,8 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.unblock_query());
     case v1::MetadataCommand::kFoldChunks:
       return Apply(command.fold_chunks());
+    case v1::MetadataCommand::kStartBatch:
+      return Apply(command.start_batch());
     case v1::MetadataCommand::kMergeChunks:
       return Apply(command.merge_chunks());
     case v1::MetadataCommand::kPinChunk:

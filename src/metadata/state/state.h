@@ -9,7 +9,7 @@
 //   M2  The token of a key never decreases; otherwise an old owner could return (trap T06). One token of one key
 //       never names two owners.
 //   M3  A copy id is issued once. Only CreateCollection, the commit of its move, or the replacement of a lost chunk
-//       makes a copy an owner. The moves of a merge or fold fill different ranges of one copy.
+//       makes a copy an owner. The moves of a merge or batch fill different ranges of one copy.
 //   M4  A chunk is in at most one move. Until the commit, the move's record names the chunk's range, owner, copy and
 //       token.
 //   M5  Ids of collections, copies and moves only grow. All issued ids are below the next one.
@@ -131,8 +131,8 @@ class State {
   const FormerCollections& former_collections() const { return former_collections_; }
   const StepTable& steps() const { return steps_; }
   const v1::Migration* FindMigration(uint64_t id) const;
-  // Whether the move waits for its turn among those of a fold.
-  bool WaitsInFold(const v1::Migration& record) const;
+  // Whether the move waits for its turn among those of a batch.
+  bool WaitsInBatch(const v1::Migration& record) const;
   const std::map<uint64_t, v1::Migration>& migrations() const { return migrations_; }
   std::string Setting(std::string_view name) const;
   // Of a recent command with this request id that has succeeded.

@@ -134,12 +134,16 @@ class Transition {
   // Call it after a move has changed its stage. If it is a half of a merge, the other half follows.
   void FollowPartner(const v1::Migration& record);
 
-  // apply_folds.cc
+  // apply_batches.cc
   absl::Status Apply(const v1::MetadataCommand::FoldChunks& command);
-  // The part of FollowPartner for a move of a fold.
-  void FollowFold(const v1::Migration& record);
-  // With this one. None if it is in no fold.
-  std::vector<v1::Migration*> MovesOfFold(const v1::Migration& record);
+  absl::Status Apply(const v1::MetadataCommand::StartBatch& command);
+  // The chunks with these ranges, if they may move to `target` in one batch.
+  absl::StatusOr<std::vector<v1::Chunk*>> ChunksForBatch(uint32_t collection, const std::string& target,
+                                                         const std::vector<v1::KeyRange>& ranges, bool is_fold);
+  // The part of FollowPartner for a move of a batch.
+  void FollowBatch(const v1::Migration& record);
+  // With this one. None if it is in no batch.
+  std::vector<v1::Migration*> MovesOfBatch(const v1::Migration& record);
   // apply_shards.cc
   absl::Status Apply(const v1::MetadataCommand::TagShard& command);
   absl::Status Apply(const v1::MetadataCommand::DrainShards& command);

@@ -250,7 +250,7 @@ class Ownership {
   // The record with exactly this copy and range; null if there is none.
   const OwnedChunk* Find(CopyId copy, const KeyRange& range) const;
   // The record that this move imports or has imported; null if there is none. A standby shares its copy with the
-  // chunks that were split from it earlier, and the moves of a merge or fold share theirs.
+  // chunks that were split from it earlier, and the moves of a merge or batch share theirs.
   const OwnedChunk* FindImport(CopyId copy, MigrationId move) const;
   // All records of a copy, in key order.
   std::vector<const OwnedChunk*> OfCopy(CopyId copy) const;

@@ -57,7 +57,7 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
   if (IsDead(move)) return RefuseDead(move);
   if (entry.standby()) return PrepareStandby(entry, position);
   const CopyId copy(entry.copy_id());
-  // The moves of a merge or fold fill one copy. A segment makes the copy's indexes begin again, so none serves by now.
+  // The moves of a merge or batch fill one copy. A segment makes the copy's indexes begin again, so none serves by now.
   const auto is_partner = [&](const OwnedChunk* other) {
     return other->state == ChunkState::kImporting && other->move.id != move.id &&
            !other->range.Overlaps(FromProto(entry.range()));

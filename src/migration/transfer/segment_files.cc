@@ -8,7 +8,7 @@
 
 #include "common/base/disk.h"
 #include "common/base/status.h"
-#include "common/limits/fold_limits.h"
+#include "common/limits/batch_limits.h"
 #include "common/runtime/files_at_rest.h"
 #include "common/runtime/logging.h"
 #include "migration/ownership/convert.h"
@@ -94,11 +94,11 @@ bool IsGarbage(const Ownership& ownership, std::string_view file_name) {
   if (!owner) return false;
   if (const OwnedChunk* const own = ownership.FindImport(owner->copy, owner->move.id))
     return own->state != ChunkState::kImporting;
-  // The moves of a merge or fold have successive ids. This replica may know only some of them so far.
+  // The moves of a merge or batch have successive ids. This replica may know only some of them so far.
   const auto is_partner = [&](const OwnedChunk* other) {
     const uint64_t id = other->move.id.value();
     const uint64_t own = owner->move.id.value();
-    return other->state == ChunkState::kImporting && std::max(id, own) - std::min(id, own) < kMostMovesOfAFold;
+    return other->state == ChunkState::kImporting && std::max(id, own) - std::min(id, own) < kMostMovesOfABatch;
   };
   return !std::ranges::all_of(ownership.OfCopy(owner->copy), is_partner) || ownership.IsDead(owner->move);
 }

@@ -3,12 +3,12 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "metadata/balancer/consolidation.h"
-#include "metadata/balancer/ring.h"
 #include "metadata/balancer/small_cluster.h"
 
 namespace terrane::balancer {
@@ -262,22 +262,50 @@ TEST(PlannerTest, KeepsEveryRuleInRandomClusters) {
   }
 }
 
-TEST(RingTest, ANewShardTakesArcsFromAllOthersAndNoOtherArcChanges) {
-  const SmallCluster cluster(11);
-  const std::vector<ShardIndex> all = {0, 1, 2, 3, 4, 5, 6, 7, 8, 9, 10};
-  const Ring before(cluster.snapshot, std::span(all).first(10));
-  const Ring after(cluster.snapshot, all);
-  const auto any = [](ShardIndex) { return true; };
-  std::multiset<ShardIndex> givers;
-  Random random(1);
-  for (int i = 0; i < 11'000; ++i) {
-    const uint64_t position = random.Next();
-    if (after.Owner(position, any) == before.Owner(position, any)) continue;
-    ASSERT_EQ(after.Owner(position, any), 10U);
-    givers.insert(*before.Owner(position, any));
+// Four copies of four chunks each, on s1.
+SmallCluster WithFourCopies(int shards) {
+  SmallCluster cluster(shards);
+  for (uint32_t i = 0; i < 16; ++i) cluster.Add(1, 100).copy = 1 + i % 4;
+  return cluster;
+}
+
+// By copy: the targets of its moving chunks.
+std::map<uint32_t, std::multiset<ShardIndex>> TargetsOfCopies(const SmallCluster& cluster) {
+  std::map<uint32_t, std::multiset<ShardIndex>> targets;
+  for (const Step& step : cluster.MakePlan().steps) {
+    if (step.kind == Step::Kind::kMove) targets[cluster.snapshot.chunks[step.chunk].copy].insert(step.target);
   }
-  EXPECT_NEAR(static_cast<double>(givers.size()), 1000, 300);
-  for (ShardIndex shard = 0; shard < 10; ++shard) EXPECT_TRUE(givers.contains(shard));
+  return targets;
+}
+
+TEST(PlannerTest, GivesWholeCopiesToANewShard) {
+  const auto targets = TargetsOfCopies(WithFourCopies(2));
+  ASSERT_EQ(targets.size(), 2U);
+  for (const auto& [copy, shards] : targets) EXPECT_THAT(shards, ElementsAre(1, 1, 1, 1));
+}
+
+TEST(PlannerTest, DividesOnlyOneCopyOfASource) {
+  const auto targets = TargetsOfCopies(WithFourCopies(3));
+  std::multiset<size_t> moving;
+  for (const auto& [copy, shards] : targets) moving.insert(shards.size());
+  EXPECT_THAT(moving, ElementsAre(2, 4, 4));
+}
+
+TEST(PlannerTest, DrainsEachCopyToOneShard) {
+  SmallCluster cluster = WithFourCopies(3);
+  cluster.snapshot.shards[0].draining = true;
+  const auto targets = TargetsOfCopies(cluster);
+  ASSERT_EQ(targets.size(), 4U);
+  for (const auto& [copy, shards] : targets) EXPECT_EQ(shards.count(*shards.begin()), 4U);
+}
+
+TEST(PlannerTest, PairsSourcesWithTargetsWhenTheShardsDouble) {
+  SmallCluster cluster(8);
+  for (ShardIndex shard = 1; shard <= 4; ++shard) cluster.AddMany(6, shard, 100);
+  std::set<std::pair<ShardIndex, ShardIndex>> pairs;
+  for (const Step& step : cluster.MakePlan().steps)
+    pairs.emplace(cluster.snapshot.chunks[step.chunk].shard, step.target);
+  EXPECT_EQ(pairs.size(), 4U);
 }
 
 TEST(ConsolidationTest, DrainsTheEmptiestShardsWhileTheOthersHaveRoom) {

@@ -242,6 +242,7 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   for (const v1::Migration& m : status.active_migrations()) {
     cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ",
                     m.fold() == 0 ? "" : StrCat(m.id() - m.fold() + 1, " of ", m.fold_moves(), " in a fold, "),
+                    m.batch() == 0 ? "" : StrCat(m.id() - m.batch() + 1, " of ", m.fold_moves(), " in a batch, "),
                     StateText(m), ". See terrane move show ", m.id()));
   }
   ShowNodes(cli, status);

@@ -205,6 +205,7 @@ absl::StatusOr<int> PauseMove(Cli& cli, const OneMoveOptions& options) {
   } else {
     cli.Line(StrCat("move ", m.id(), " is ", StateText(m), ". To continue: terrane move resume ", m.id()));
     if (m.fold() != 0) cli.Line("the other moves of its fold are paused too");
+    if (m.batch() != 0) cli.Line("the other moves of its batch are paused too");
     if (m.stage() != v1::Migration::PLANNED) cli.Line(m.source() + " keeps all its changes on disk meanwhile");
   }
   return kExitOk;

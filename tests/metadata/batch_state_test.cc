@@ -1,6 +1,7 @@
 // The fixture checks the invariants after each command.
 #include <gmock/gmock.h>
 
+#include "metadata/state/command_level.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {
@@ -29,7 +30,7 @@ class FoldStateTest : public StateFixture {
   uint64_t Begin() { return Do(FoldCommand()).result.migration().id(); }
   std::string Waiting(uint64_t first) const {
     std::string marks;
-    for (uint64_t id = first; id < first + kChunks; ++id) marks += state_.WaitsInFold(Record(id)) ? 'w' : '.';
+    for (uint64_t id = first; id < first + kChunks; ++id) marks += state_.WaitsInBatch(Record(id)) ? 'w' : '.';
     return marks;
   }
 
@@ -76,6 +77,72 @@ TEST_F(FoldStateTest, RefusesChunksThatMoveOrAreNamedTwice) {
   EXPECT_EQ(Code(FoldCommand()), absl::StatusCode::kAborted);
   BringTo(move, migration::Stage::kDone);
   EXPECT_EQ(Code(FoldCommand()), absl::StatusCode::kAborted);
+}
+
+class BatchStateTest : public FoldStateTest {
+ protected:
+  void RaiseLevel() {
+    v1::MetadataCommand raise;
+    raise.mutable_raise_level()->set_level(kVersion03Level);
+    Do(raise);
+  }
+  v1::MetadataCommand BatchCommand(const std::string& target = "s2") {
+    v1::MetadataCommand command;
+    v1::MetadataCommand::StartBatch& start = *command.mutable_start_batch();
+    start.set_collection_id(id_);
+    start.set_target(target);
+    start.set_turns(2);
+    for (const char* key : {"a", "b", "c", "d", "e", "f"}) {
+      v1::MetadataCommand::StartBatch::Move& move = *start.add_moves();
+      *move.mutable_range() = ChunkAt(id_, key).range();
+      move.set_expected_token(ChunkAt(id_, key).token());
+      move.set_cause("a test");
+    }
+    return command;
+  }
+};
+
+TEST_F(BatchStateTest, FillsOneCopyFromTwoSourcesInItsTurns) {
+  RaiseLevel();
+  AddShard("s3");
+  BringTo(StartMove(id_, "c", "s3"), migration::Stage::kDone);
+  const uint64_t first = Do(BatchCommand()).result.migration().id();
+  EXPECT_EQ(Waiting(first), "..wwww");
+  BringTo(first, migration::Stage::kCatchingUp);
+  EXPECT_EQ(Waiting(first), "w..www");
+  EXPECT_EQ(Code(AdvanceCommand(first, migration::Stage::kVerifying)), absl::StatusCode::kAborted);
+  for (uint64_t id = first + 1; id < first + kChunks; ++id) BringTo(id, migration::Stage::kCatchingUp);
+  EXPECT_EQ(Waiting(first), "..wwww");
+  BringTo(first, migration::Stage::kFencing);
+  EXPECT_THAT(Do(CommitCommand(first, 1)).migrations, ::testing::Contains(first + 2));
+  for (uint64_t id = first; id < first + kChunks; ++id) BringTo(id, migration::Stage::kDone);
+  for (const char* key : {"a", "c", "f"}) {
+    EXPECT_EQ(ChunkAt(id_, key).shard(), "s2");
+    EXPECT_EQ(ChunkAt(id_, key).copy_id(), Record(first).target_copy());
+    EXPECT_NE(ChunkAt(id_, key).moved_ms(), 0);
+  }
+}
+
+TEST_F(BatchStateTest, OnlyTheChunkThatHasCausedAnAbortRests) {
+  RaiseLevel();
+  const uint64_t first = Do(BatchCommand()).result.migration().id();
+  Do(EndCommand(first + 1, 1, /*abort=*/true));
+  for (uint64_t id = first; id < first + kChunks; ++id) Do(AdvanceCommand(id, migration::Stage::kAborted));
+  EXPECT_NE(ChunkAt(id_, "b").moved_ms(), 0);
+  EXPECT_EQ(ChunkAt(id_, "a").moved_ms(), 0);
+  EXPECT_EQ(ChunkAt(id_, "a").migration_id(), 0U);
+}
+
+TEST_F(BatchStateTest, RefusesOldTokensAndTheChunksOwnShard) {
+  RaiseLevel();
+  EXPECT_EQ(Code(BatchCommand("s1")), absl::StatusCode::kAborted);
+  v1::MetadataCommand stale = BatchCommand();
+  stale.mutable_start_batch()->mutable_moves(3)->set_expected_token(99);
+  EXPECT_EQ(Code(stale), absl::StatusCode::kAborted);
+}
+
+TEST_F(BatchStateTest, NeedsLevel21) {
+  EXPECT_EQ(LevelOf(BatchCommand()), kVersion03Level);
 }
 
 }  // namespace
