@@ -561,6 +561,15 @@ absl::Status Database::DropFiles(Family family, std::string_view begin, std::str
       StrCat("dropping files of ", FamilyName(family)));
 }
 
+rocksdb::Status Database::RewriteFile(Family family, const std::string& name, int level, uint64_t file_bytes) const {
+  const std::shared_lock lock(files_mutex_);
+  rocksdb::CompactionOptions options;
+  options.compression = rocksdb::kDisableCompressionOption;  // as the family says
+  options.output_file_size_limit = file_bytes;
+  options.max_subcompactions = 1;
+  return db_->CompactFiles(options, handle(family), {name}, level);
+}
+
 absl::Status Database::WhileFilesRest(const std::function<void()>& wait) const {
   const std::lock_guard lock(files_mutex_);
   TERRANE_RETURN_IF_ERROR(FromRocks(db_->PauseBackgroundWork(), "pausing compactions"));

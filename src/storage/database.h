@@ -154,6 +154,8 @@ class Database {
   absl::Status Ingest(const std::vector<rocksdb::IngestExternalFileArg>& arguments) const;
   // Drops the files that contain only keys in [begin, end).
   absl::Status DropFiles(Family family, std::string_view begin, std::string_view end) const;
+  // Compacts one file into its own level, on the calling thread.
+  rocksdb::Status RewriteFile(Family family, const std::string& name, int level, uint64_t file_bytes) const;
 
   // See Store::WhileFilesRest.
   absl::Status WhileFilesRest(const std::function<void()>& wait) const;

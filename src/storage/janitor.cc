@@ -21,6 +21,14 @@ uint64_t SequenceOfOldestView(const Database& database) {
   return sequence != 0 ? sequence : UINT64_MAX;
 }
 
+// A view from just before a drop was scheduled can have the drop's sequence number, and its reader may not know of the drop. So
+// later views need a greater one, also while nothing else is written.
+void RaiseSequence(const Database& database) {
+  rocksdb::WriteBatch nothing;
+  nothing.Delete(database.handle(Family::kState), "_unused");
+  database.Write(&nothing, "preparing a drop").IgnoreError();  // the database reports it
+}
+
 // Deletes keys in batches.
 class Deleter {
  public:
@@ -163,6 +171,7 @@ bool Janitor::MeasureParts(std::unique_lock<std::mutex>* lock) {
   lock->unlock();
   const uint64_t copy_bytes = EstimateRange(*database_(), Family::kDocuments, whole);
   const uint64_t bytes = EstimateRange(*database_(), Family::kDocuments, part);
+  if (copy_bytes >= pace_.least_file_drop_bytes) RaiseSequence(*database_());
   lock->lock();
   if (const auto drop = std::ranges::find(waiting_, number, &Drop::number); drop != waiting_.end()) {
     drop->bytes = bytes;
@@ -188,7 +197,7 @@ bool Janitor::IsDue(const Drop& drop, const Circumstances& now) const {
   }
   const MonotonicTime time = Clock::System()->Now();
   if (time - drop.scheduled >= kLongestWait) return true;
-  if (!last->bytes || (bytes >= pace_.least_file_drop_bytes && now.oldest_view < last->sequence)) return false;
+  if (!last->bytes || (bytes >= pace_.least_file_drop_bytes && now.oldest_view <= last->sequence)) return false;
   const bool waits =
       last->copy_bytes > kSmallCopyBytes && (bytes < last->copy_bytes / 4 || more_expected_.contains(drop.copy));
   const auto patience = std::min(std::chrono::seconds(last->copy_bytes / kBytesForASecond), kLongestPatience);
@@ -308,7 +317,7 @@ absl::Status Janitor::DropParts(Database& database, const std::vector<Drop>& par
     ranges.push_back(part.range.value_or(KeyRange()));
     bytes += part.bytes.value_or(0);
   }
-  const bool by_files = bytes >= pace_.least_file_drop_bytes && SequenceOfOldestView(database) >= last.sequence;
+  const bool by_files = bytes >= pace_.least_file_drop_bytes && SequenceOfOldestView(database) > last.sequence;
   Deleter deleter(database, pace_.batch_keys, [this, copy] {
     return Worked(copy, static_cast<int64_t>(pace_.batch_keys) * kBytesForADeletion) && Pause(copy, pace_.pause);
   });

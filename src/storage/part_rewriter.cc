@@ -18,8 +18,7 @@ namespace {
 // RocksDB runs CompactFiles on the calling thread.
 struct Rewrite {
   const DroppedEntries& dropped;
-  int64_t unreported_bytes = 0;
-  bool is_cancelled = false;
+  int64_t read_bytes = 0;
 };
 thread_local Rewrite* rewrite_of_thread = nullptr;
 
@@ -30,10 +29,7 @@ class EntryFilter final : public rocksdb::CompactionFilter {
 
   bool Filter(int /*level*/, const rocksdb::Slice& key, const rocksdb::Slice& /*value*/, std::string* /*new_value*/,
               bool* /*value_changed*/) const override {
-    constexpr int64_t kBytesOfAStep = 256 << 10;
-    rewrite_.unreported_bytes += static_cast<int64_t>(key.size());
-    if (rewrite_.unreported_bytes >= kBytesOfAStep && !rewrite_.is_cancelled)
-      rewrite_.is_cancelled = !rewrite_.dropped.worked(std::exchange(rewrite_.unreported_bytes, 0));
+    rewrite_.read_bytes += static_cast<int64_t>(key.size());
     const std::optional<IndexKeyParts> parts = ParseIndexKey(key.ToStringView());
     return parts && parts->copy == rewrite_.dropped.copy && rewrite_.dropped.is_dropped(parts->shard_key);
   }
@@ -76,18 +72,15 @@ absl::Status RewriteIndexFiles(const Database& database, const DroppedEntries& d
   Rewrite rewrite{dropped};
   rewrite_of_thread = &rewrite;
   const absl::Cleanup end = [] { rewrite_of_thread = nullptr; };
-  rocksdb::CompactionOptions options;
-  options.compression = rocksdb::kDisableCompressionOption;  // as the family says
-  options.output_file_size_limit = file_bytes;
-  options.max_subcompactions = 1;
   for (const auto& [name, level] : IndexFilesOf(database, dropped.copy)) {
     TERRANE_RETURN_IF_ERROR(database.fatal().Refusal());
-    const rocksdb::Status status =
-        database.db()->CompactFiles(options, database.handle(Family::kIndexes), {name}, level);
-    if (rewrite.is_cancelled) return absl::CancelledError("the removal was interrupted");
+    const rocksdb::Status status = database.RewriteFile(Family::kIndexes, name, level, file_bytes);
     const bool is_left_out = status.IsAborted() || status.IsInvalidArgument() || status.IsCompactionTooLarge() ||
                              FileRoom::HasRefused(status);
     if (!is_left_out) TERRANE_RETURN_IF_ERROR(FromRocks(status, "rewriting a file of indexes"));
+    // It waits only between files, because each takes the place of one of RocksDB's compactions.
+    if (!dropped.worked(std::exchange(rewrite.read_bytes, 0)))
+      return absl::CancelledError("the removal was interrupted");
   }
   return absl::OkStatus();
 }

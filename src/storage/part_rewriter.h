@@ -23,7 +23,7 @@ std::shared_ptr<rocksdb::CompactionFilterFactory> FilterOfDroppedEntries();
 struct DroppedEntries {
   CopyId copy;
   std::function<bool(std::string_view shard_key)> is_dropped;
-  // Is told of the bytes that were read. May wait. False ends the work with kCancelled.
+  // Is told of the bytes of each file. May wait. False ends the work with kCancelled.
   std::function<bool(int64_t bytes)> worked;
 };
 

@@ -118,7 +118,6 @@ TEST_F(LargePartTest, GoesByFilesWithItsIndexEntries) {
 
 TEST_F(LargePartTest, T34_WaitsForOlderViews) {
   auto older = View(kCopy);
-  Fill(kNeighbour, 100, 101);  // as the entry that drops the part
   std::promise<absl::Status> dropped;
   std::future<absl::Status> done = dropped.get_future();
   store_->ScheduleDrop(kCopy, KeyRange{"", Key(3000)},
@@ -130,6 +129,31 @@ TEST_F(LargePartTest, T34_WaitsForOlderViews) {
   older.reset();
   ASSERT_OK(done.get());
   EXPECT_EQ(Count(kCopy), 3000);
+}
+
+TEST_F(LargePartTest, ChangesNoFileWhileTheFilesRest) {
+  std::promise<void> resting;
+  std::promise<void> reported;
+  std::once_flag first_file;
+  store_->PaceRemovals([&](int64_t, const std::function<bool()>&) {
+    std::call_once(first_file, [&] {
+      reported.set_value();
+      resting.get_future().wait();
+    });
+  });
+  const auto second = *store_->NewSegment(kCopy, "b2");
+  ASSERT_OK(second->AddIndexEntry(8, Key(1), Key(1), "id"));
+  ASSERT_OK(store_->Ingest(second->Finish()->files));
+  std::future<absl::Status> done = std::async(std::launch::async, [&] { return Drop(kCopy, KeyRange{"", Key(3000)}); });
+  reported.get_future().wait();
+  ASSERT_OK(store_->WhileFilesRest([&] {
+    const std::vector<LiveFile> before = store_->Tables().List();
+    resting.set_value();
+    EXPECT_NE(done.wait_for(std::chrono::milliseconds(200)), std::future_status::ready);
+    EXPECT_TRUE(std::ranges::equal(before, store_->Tables().List(), {}, &LiveFile::number, &LiveFile::number));
+  }));
+  ASSERT_OK(done.get());
+  EXPECT_EQ(Entries(kCopy, 8), 0);
 }
 
 TEST_F(LargePartTest, WaitsForPartsThatAreExpected) {
