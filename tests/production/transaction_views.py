@@ -1,5 +1,6 @@
 """What a driver's transaction sees and locks. The expectations for `compatibility` `mongodb` are those of MongoDB 8.0."""
 import contextlib
+import itertools
 from collections.abc import Callable, Iterator
 from typing import Any
 
@@ -279,14 +280,23 @@ def check_later_batches(app: Any) -> None:
 def check_sort_beside_another_index(stock: Any) -> None:
     """The index of the filter finds all matches quickly, but a small batch is quicker with the index of the sort."""
     wide = {"sku": {"$gte": 0}}
-    for field in "n", "_id":
-        for begin in (lambda session, by: stock.find(wide, sort=[(by, 1)], batch_size=100, session=session),
-                      lambda session, by: stock.aggregate([{"$match": wide}, {"$sort": {by: 1}}], batchSize=100, session=session)):
-            with _begun(stock) as session:
-                cursor = begin(session, field)
-                first = next(cursor)
-                stock.update_many({}, {"$set": {"sold": True}}, session=session)
-                assert ["sold" in one for one in [first, *cursor]] == [False] * 100 + [True] * 1900, field
+    for field, is_pipeline in itertools.product(["n", "_id"], [False, True]):
+        with _begun(stock) as session:
+            cursor = (stock.aggregate([{"$match": wide}, {"$sort": {field: 1}}], batchSize=100, session=session) if is_pipeline
+                      else stock.find(wide, sort=[(field, 1)], batch_size=100, session=session))
+            first = next(cursor)
+            stock.update_many({}, {"$set": {"sold": True}}, session=session)
+            assert ["sold" in one for one in [first, *cursor]] == [False] * 100 + [True] * 1900, (field, is_pipeline)
+
+
+def check_sort_with_few_matches_on_one_shard(stock: Any) -> None:
+    """That shard sorts its matches, and the other follows the index."""
+    stock.update_many({"_id": {"$gt": 2, "$lt": 500}}, {"$set": {"sku": -1}})
+    with _begun(stock) as session:
+        cursor = stock.find({"sku": {"$gte": 0}}, sort=[("n", 1)], batch_size=100, session=session)
+        first = next(cursor)
+        stock.update_many({}, {"$set": {"sold": True}}, session=session)
+        assert ["sold" in one for one in [first, *cursor]] == [False] * 100 + [True] * 905
 
 
 def check_writes_of_others(app: Any) -> None:
@@ -313,5 +323,6 @@ def later_batches_show_own_writes(site: Site) -> None:
         check_later_batches(app)
         check_sort_beside_another_index(app.stock)
         check_writes_of_others(app)
+    check_sort_with_few_matches_on_one_shard(app.stock)
     app = _follow_0_1(cluster)
     assert _unpaid(app, _over_invoices(), 2) == _unpaid(app, {"find": "unpaid"}, 2) == 250

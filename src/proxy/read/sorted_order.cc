@@ -70,7 +70,10 @@ class SortedOrder final : public WalkOrder {
   int64_t skip_;                    // this one and the next: what is left
   int64_t limit_;
   std::vector<SortedPart> parts_;
-  bool has_sorted_ = false;  // a shard
+  // Of any shard:
+  bool has_sorted_ = false;
+  bool has_sorted_many_ = false;  // not only fewer than the limit
+  bool has_followed_index_ = false;
   bool is_sorted_whole_ = false;
   Budget::Share memory_{context_.environment->pipeline_memory};
   std::optional<v1::SortedPlace> last_;  // of the last document that was given
@@ -97,7 +100,9 @@ absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take(const Room& room) {
   if (no_order_ || (has_asked && !last_ && !memory_.Resize(BytesOfWholeSorts(parts_))))
     return WalkPage{.is_last = true, .no_order = true};
   if (order_chosen_ && !request_.has_order()) request_.mutable_order()->Swap(&*order_chosen_);
-  const bool is_whole = has_sorted_ && std::ranges::all_of(parts_, [this](const SortedPart& part) {
+  // A shard with few matches sorts them even if an index has the order.
+  const bool lacks_index = has_sorted_many_ || (has_sorted_ && !has_followed_index_);
+  const bool is_whole = lacks_index && std::ranges::all_of(parts_, [this](const SortedPart& part) {
                           return part.done || HasEnough(part);
                         });
   WalkPage page = Merge(room);
@@ -158,6 +163,8 @@ absl::Status SortedOrder::Answered(Walk* walk, SortedPart* part, CallEnd how, co
   TERRANE_RETURN_IF_ERROR(status);
   walk->StayInCollection();
   has_sorted_ = has_sorted_ || page.work().sorts();
+  has_sorted_many_ = has_sorted_many_ || (page.work().sorts() && (limit_ == 0 || !page.done()));
+  has_followed_index_ = has_followed_index_ || (!page.work().sorts() && !page.packed().empty());
   if (page.skipped() > 0) skip_ -= std::min(skip_, page.skipped());  // it is the only part
   part->done = page.done();
   part->last_page = static_cast<size_t>(page.documents_size()) + static_cast<size_t>(page.place_ends_size()) / 3;
