@@ -104,6 +104,8 @@ void CoordinatorLoop::Look(uint64_t id) {
   }
   queue_.Note(task.record, task.seen.proposing);
   Observe(&task);
+  // A move that waits for its batch must not keep a place free for itself.
+  if (task.seen.context.waits_in_batch) queue_.Remove(task.record);
   Plan plan = NextStep(task.record, task.seen);
   task.waiting = plan.waiting;
   Perform(id, &task, std::move(plan));

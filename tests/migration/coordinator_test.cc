@@ -11,6 +11,7 @@
 #include <set>
 
 #include "common/base/status.h"
+#include "migration/batches.h"
 #include "support/await.h"
 
 namespace terrane::migration {
@@ -59,6 +60,14 @@ class World : public MetadataGateway, public ShardGateway {
     std::lock_guard lock(mutex_);
     records_.at(id).set_stage(ToProto(stage));
   }
+  // Of all moves so far.
+  void MakeBatch(uint32_t turns) {
+    std::lock_guard lock(mutex_);
+    for (auto& [id, record] : records_) {
+      record.set_batch(1);
+      record.set_batch_turns(turns);
+    }
+  }
   void RequestAbort(uint64_t id) {
     std::lock_guard lock(mutex_);
     records_.at(id).set_abort_requested(true);
@@ -105,7 +114,12 @@ class World : public MetadataGateway, public ShardGateway {
     auto found = records_.find(id.value());
     return found == records_.end() ? std::nullopt : std::optional(found->second);
   }
-  absl::StatusOr<MoveContext> ContextOf(const v1::Migration&) override { return MoveContext{.collection = "db.c"}; }
+  absl::StatusOr<MoveContext> ContextOf(const v1::Migration& record) override {
+    const std::optional<v1::Migration> predecessor = FindMigration(MigrationId(PredecessorInBatch(record)));
+    MoveContext context{.collection = "db.c"};
+    context.waits_in_batch = WaitsInBatch(record, predecessor ? &*predecessor : nullptr);
+    return context;
+  }
   std::string Setting(const std::string& name) override {
     std::lock_guard lock(mutex_);
     return settings_[name];
@@ -242,6 +256,18 @@ TEST_F(CoordinatorTest, MovesOfOneShardWaitForTheirTurn) {
   for (uint64_t id : moves) {
     EXPECT_TRUE(world_.Await([=](World& w) { return w.StageNow(id) == Stage::kDone; })) << id;
   }
+}
+
+TEST_F(CoordinatorTest, ASlowMoveHoldsUpOnlyItsOwnTurnOfABatch) {
+  world_.Set("migration.moves_per_shard", "2");
+  world_.Hold(StepKind::kImport);
+  for (int i = 0; i < 4; ++i) world_.Add("s1", "s2");
+  world_.MakeBatch(2);
+  world_.Enter(1, Stage::kCopying);
+  world_.Enter(2, Stage::kCatchingUp);
+  coordinator_.StartLeading(Term(1));
+  EXPECT_TRUE(world_.Await([](World& w) { return w.StageNow(4) == Stage::kCopying; }));
+  EXPECT_EQ(world_.Record(3).stage(), v1::Migration::PLANNED);
 }
 
 // Whichever a new coordinator looks at first.

@@ -293,8 +293,7 @@ absl::Status BalancerLoop::BeginBatch(const Survey& survey, const balancer::Batc
     chunks.push_back(chunk);
     indexes.push_back(step.chunk);
   }
-  const absl::Status begun =
-      chunks_.CommitFor(chunks, std::move(command), node_.clock()->Now() + kTimeForAStep).status();
+  absl::Status begun = chunks_.CommitFor(chunks, std::move(command), node_.clock()->Now() + kTimeForAStep).status();
   LogInfo("balancer", begun.ok() ? "has begun a step" : "could not begin a step", {{"step", note}, {"status", begun}});
   if (begun.ok()) running->turns.BeginBatch(indexes, first.target, turns);
   return begun;
