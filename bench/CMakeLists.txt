@@ -45,7 +45,6 @@ add_dependencies(terrane-bench-peers terrane-bench-load)
 add_executable(terrane-bench-growth growth/load.cc)
 target_include_directories(terrane-bench-growth SYSTEM PRIVATE ${MONGOC_INCLUDE_DIRS})
 target_link_libraries(terrane-bench-growth PRIVATE ${MONGOC_LINK_LIBRARIES} pthread)
-target_compile_options(terrane-bench-growth PRIVATE -Wno-ignored-attributes)  # the alignment of bson_t
 
 # `./dev bench --scale` compiles these itself. This target gives ./dev lint their flags.
 add_library(bench_scale OBJECT EXCLUDE_FROM_ALL scale/disk_shim.cc scale/load.cc scale/lock_shim.cc)

@@ -40,7 +40,7 @@ def stored_gb(node: Node) -> float:
 
 
 def plain_copy_rate(node: Node, copy: Path) -> float:
-    files = sorted(node.directory.rglob("*.sst"), key=lambda file: -file.stat().st_size)[:16]
+    files = sorted(Path(node.directory).rglob("*.sst"), key=os.path.getsize)[-16:]
     began = time.monotonic()
     with copy.open("wb") as out:
         subprocess.run(["cat", *files], stdout=out)  # a compaction may have removed one

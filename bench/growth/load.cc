@@ -12,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <thread>
+#include <utility>
 #include <vector>
 
 namespace terrane::bench {
@@ -25,11 +26,19 @@ Sends requests to shop.orders, and prints their number, errors and 99th percenti
 constexpr int kOrdersOfABatch = 1000;
 
 using Clock = std::chrono::steady_clock;
-using Bson = std::unique_ptr<bson_t, decltype(&bson_destroy)>;
 
-Bson Owned(bson_t* document) {
-  return {document, bson_destroy};
-}
+// A smart pointer would drop the alignment of bson_t.
+class Bson {
+ public:
+  explicit Bson(bson_t* document) : document_(document) {}
+  Bson(Bson&& other) noexcept : document_(std::exchange(other.document_, nullptr)) {}
+  ~Bson() { bson_destroy(document_); }
+
+  bson_t* get() const { return document_; }
+
+ private:
+  bson_t* document_;
+};
 
 // Each order follows from its number, so a reader knows the address without having written it.
 class Draws {
@@ -50,12 +59,12 @@ class Draws {
   }
   // One of the first `among` words of a vocabulary of 5,000.
   const std::string& Word(int among = 5000) {
-    static const std::vector<std::string> kWords = [] {
+    static const std::vector<std::string> vocabulary = [] {
       std::vector<std::string> words;
       for (Draws draws(1); words.size() < 5000;) words.push_back(draws.Letters(3 + draws.Below(7)));
       return words;
     }();
-    return kWords[static_cast<size_t>(Below(among))];
+    return vocabulary[static_cast<size_t>(Below(among))];
   }
 
  private:
@@ -71,7 +80,7 @@ Bson MakeOrder(int number) {
   std::string note;
   for (int i = 0; i < 110; ++i) note.append(draws.Word()).push_back(' ');
   const int progress = draws.Below(100);
-  Bson order = Owned(bson_new());
+  Bson order(bson_new());
   BSON_APPEND_INT32(order.get(), "_id", number);
   BSON_APPEND_INT32(order.get(), "customer", draws.Below(20'000));
   BSON_APPEND_DATE_TIME(order.get(), "created", int64_t{60'000} * number);
@@ -80,9 +89,9 @@ Bson MakeOrder(int number) {
   BSON_APPEND_INT32(order.get(), "views", 0);
   const std::string email = EmailOf(number);
   BSON_APPEND_UTF8(order.get(), "email", email.c_str());
-  const Bson items = Owned(bson_new());
+  const Bson items(bson_new());
   for (const char* place : {"0", "1"}) {
-    const Bson item = Owned(bson_new());
+    const Bson item(bson_new());
     BSON_APPEND_INT32(item.get(), "sku", draws.Below(20'000));
     BSON_APPEND_INT32(item.get(), "qty", draws.Below(5));
     bson_append_utf8(item.get(), "name", -1, draws.Word().c_str(), -1);
@@ -95,23 +104,24 @@ Bson MakeOrder(int number) {
 }
 
 bool InsertBatch(mongoc_collection_t* orders, int first, bson_error_t* error) {
-  std::vector<Bson> batch;
-  std::vector<const bson_t*> documents;
-  documents.reserve(kOrdersOfABatch);
-  for (int i = 0; i < kOrdersOfABatch; ++i) documents.push_back(batch.emplace_back(MakeOrder(first + i)).get());
-  const Bson options = Owned(BCON_NEW("ordered", BCON_BOOL(false)));
-  return mongoc_collection_insert_many(orders, documents.data(), documents.size(), options.get(), nullptr, error);
+  const Bson options(BCON_NEW("ordered", BCON_BOOL(false)));
+  const std::unique_ptr<mongoc_bulk_operation_t, decltype(&mongoc_bulk_operation_destroy)> bulk(
+      mongoc_collection_create_bulk_operation_with_opts(orders, options.get()), mongoc_bulk_operation_destroy);
+  for (int i = 0; i < kOrdersOfABatch; ++i) {
+    if (!mongoc_bulk_operation_insert_with_opts(bulk.get(), MakeOrder(first + i).get(), nullptr, error)) return false;
+  }
+  return mongoc_bulk_operation_execute(bulk.get(), nullptr, error) != 0;
 }
 
 bool Request(mongoc_collection_t* orders, std::string_view kind, int number, bson_error_t* error) {
   const std::string email = EmailOf(number);
-  const Bson filter =
-      Owned(kind == "read-email" ? BCON_NEW("email", BCON_UTF8(email.c_str())) : BCON_NEW("_id", BCON_INT32(number)));
+  const Bson filter(kind == "read-email" ? BCON_NEW("email", BCON_UTF8(email.c_str()))
+                                         : BCON_NEW("_id", BCON_INT32(number)));
   if (kind == "update") {
-    const Bson update = Owned(BCON_NEW("$inc", "{", "total", BCON_INT32(1), "}"));
+    const Bson update(BCON_NEW("$inc", "{", "total", BCON_INT32(1), "}"));
     return mongoc_collection_update_one(orders, filter.get(), update.get(), nullptr, nullptr, error);
   }
-  const Bson options = Owned(BCON_NEW("limit", BCON_INT32(1), "singleBatch", BCON_BOOL(true)));
+  const Bson options(BCON_NEW("limit", BCON_INT32(1), "singleBatch", BCON_BOOL(true)));
   const std::unique_ptr<mongoc_cursor_t, decltype(&mongoc_cursor_destroy)> cursor(
       mongoc_collection_find_with_opts(orders, filter.get(), options.get(), nullptr), mongoc_cursor_destroy);
   const bson_t* found = nullptr;
@@ -153,7 +163,7 @@ class Load {
     mongoc_collection_t* const orders = mongoc_client_get_collection(client, "shop", "orders");
     bson_error_t error{};
     // It connects, so that no latency includes that.
-    mongoc_client_command_simple(client, "admin", Owned(BCON_NEW("ping", BCON_INT32(1))).get(), nullptr, nullptr,
+    mongoc_client_command_simple(client, "admin", Bson(BCON_NEW("ping", BCON_INT32(1))).get(), nullptr, nullptr,
                                  &error);
     Draws draws(std::random_device{}());
     std::vector<double> latencies;
