@@ -18,12 +18,14 @@ from pathlib import Path
 from typing import Any
 
 import pymongo
+from bson import Int64
 from pymongo.errors import PyMongoError
 
 from site_of_test import Site, wait_until
-from stand_in import Mongod
+from stand_in import Mongod, code_of
 
 WRITERS = 8
+NO_SUCH_TRANSACTION = 251
 OPTIONS = ("--replSet", "rs", "--wiredTigerCacheSizeGB", "0.25")
 # Older drivers wait for a frozen server until it continues.
 LEAVES_A_FROZEN_SERVER = pymongo.version_tuple >= (4, 7)
@@ -138,6 +140,56 @@ def outlast_faults_of_the_primary(site: Site, faults: int = 4) -> None:
     writers.await_progress()
     writers.finish()
     print(f"{faults} faults, no error; each of {sum(writers.committed)} transactions has taken effect once", flush=True)
+
+
+class OpenTransaction:
+    """It locks a document through one member."""
+
+    def __init__(self, member: Mongod, number: int) -> None:
+        self.shop = member.client().shop
+        self.session = self.shop.client.start_session()
+        self.session.start_transaction()
+        self.lock(number)
+
+    def lock(self, number: int) -> None:
+        self.shop.counters.update_one({"_id": number}, {"$inc": {"n": 1}}, session=self.session)
+
+    def abort_at(self, member: Mongod) -> None:
+        client = member.client()
+        with client.start_session() as session:
+            session.session_id.update(self.session.session_id)
+            wait_until(lambda: code_of(client.admin, "abortTransaction", txnNumber=Int64(1), autocommit=False,
+                                       session=session) == NO_SUCH_TRANSACTION, "the other member has aborted it")
+
+    def assert_frees(self, *numbers: int) -> None:
+        """Otherwise its locks would end after 60 s."""
+        for number in numbers:
+            self.shop.counters.find_one_and_update({"_id": number}, {"$inc": {"n": 10}}, maxTimeMS=30_000)
+        try:
+            self.session.commit_transaction()
+        except PyMongoError as error:
+            assert error.has_error_label("TransientTransactionError"), error
+        else:
+            raise AssertionError("it has committed")
+
+
+def end_when_their_driver_leaves(site: Site) -> None:
+    servers = ReplicaSet(site)
+    servers.await_health()
+    primary = servers.primary()
+    secondary = next(member for member in servers.members if member is not primary)
+    primary.client().shop.counters.insert_many({"_id": number, "n": 0} for number in range(4))
+
+    aborted = OpenTransaction(primary, 0)
+    aborted.abort_at(secondary)
+    aborted.lock(1)  # as a statement that has waited in a frozen member
+    aborted.assert_frees(1, 0)
+
+    left, of_secondary = OpenTransaction(primary, 2), OpenTransaction(secondary, 3)
+    servers.step_down(primary)
+    left.assert_frees(2)
+    of_secondary.session.commit_transaction()
+    assert [one["n"] for one in of_secondary.shop.counters.find().sort("_id")] == [10, 10, 10, 1]
 
 
 def main() -> None:

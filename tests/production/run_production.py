@@ -411,6 +411,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "MongodFormsAReplicaSet": stand_in.forms_a_replica_set,
     "MongodRefillsAnEmptiedMember": stand_in.refills_an_emptied_member,
     "TransactionsOutlastFaultsOfThePrimary": failover_transactions.outlast_faults_of_the_primary,
+    "TransactionsEndWhenTheirDriverLeaves": failover_transactions.end_when_their_driver_leaves,
     "RefusalsSpareTheBacklogOfASlowDisk": refusals.spare_the_backlog_of_a_slow_disk,
     "MongodKeepsChunksMoving": stand_in.keeps_chunks_moving,
     "MongodCanBeCopiedUnderFsyncLock": stand_in.can_be_copied_under_the_lock,

@@ -12,6 +12,7 @@
 #include "proxy/mongo/dispatch.h"
 #include "proxy/mongo/monitoring/proxy_questions.h"
 #include "proxy/mongo/protocol/connection.h"
+#include "proxy/mongo/session/former_primary.h"
 #include "proxy/server/isolation_watch.h"
 #include "proxy/server/questions.h"
 
@@ -83,6 +84,7 @@ class GatewayImpl final : public Gateway {
     shared_.proxy.isolation->SetListener([this](bool is_cut_off) { shared_.topology.SetCutOff(is_cut_off); });
     shared_.proxy.questions->SetAnswerer(std::bind_front(AnswerProxyQuestion, &shared_));
     shared_.proxy.loops->Next().Post([sweeper = sweeper_] { sweeper->OnTime(); });
+    if (!options_.replica_set.empty()) shared_.proxy.loops->Next().Post([watch = former_primary_] { watch->OnTime(); });
     frames::ServerOptions server{.loops = shared_.proxy.loops,
                                  .tls = tls_,
                                  .also_unencrypted = options_.tls.accepts_both(),
@@ -121,6 +123,7 @@ class GatewayImpl final : public Gateway {
     shared_.timer.Stop();
     shared_.workers.Stop();
     sweeper_.reset();
+    former_primary_.reset();
     // The second time, the rounds of the first time have ended, and have released their connections.
     AwaitLoops(*shared_.proxy.loops);
     AwaitLoops(*shared_.proxy.loops);
@@ -144,6 +147,7 @@ class GatewayImpl final : public Gateway {
   frames::OpenPort port_;  // the server takes its sockets
   Shared shared_;
   std::shared_ptr<Sweeper> sweeper_ = std::make_shared<Sweeper>(&shared_);
+  std::shared_ptr<FormerPrimary> former_primary_ = std::make_shared<FormerPrimary>(&shared_);
   std::unique_ptr<frames::Server> server_;
 };
 

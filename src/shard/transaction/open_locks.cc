@@ -9,7 +9,9 @@ namespace v1 = terrane::v1;
 void TransactionPath::KeepLocks(CallState, const v1::ShardLocksRequest* request, v1::ShardLocksResponse* response,
                                 DoneCallback done) {
   const absl::Status leads = core_->proposer->ServingTerm().status();
-  if (leads.ok()) *response = write_locks_.Keep(*request);
+  // Its client has gone on at another proxy, so this one must neither renew the locks nor restore them.
+  const bool is_refused = !request->ends() && core_->applier->refused_commits().Has(request->transaction());
+  if (leads.ok() && !is_refused) *response = write_locks_.Keep(*request);
   if (request->ends()) kept_changes_.End(LockHolder::Of(request->transaction()));
   done(leads);
 }
