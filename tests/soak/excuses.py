@@ -7,7 +7,7 @@ from pymongo import monitoring
 from pymongo.errors import BulkWriteError, ConnectionFailure, PyMongoError
 
 NETWORK = "network"  # stands for the code, if the connection has failed
-HOST_UNREACHABLE, CURSOR_NOT_FOUND, WRITE_CONFLICT, SNAPSHOT_TOO_OLD = 6, 43, 112, 239
+HOST_UNREACHABLE, CURSOR_NOT_FOUND, OPERATION_FAILED, SNAPSHOT_TOO_OLD = 6, 43, 96, 239
 ONLY_REPLICA = "loss of the only replica"
 SNAPSHOTS = ("snapshot", "audit owners")
 # These send commands by name, which no driver repeats.
@@ -36,8 +36,8 @@ EXCUSES = [
     # As on MongoDB, a snapshot ends with a resharding (transactions.md).
     Excuse("resharding", SNAPSHOT_TOO_OLD, SNAPSHOTS),
     # The next resharding or a drain removes the documents in their old order (resharding.md).
-    Excuse("second resharding", WRITE_CONFLICT, ("cursor",), "old order is no longer kept"),
-    Excuse("drain", WRITE_CONFLICT, ("cursor",), "old order is no longer kept"),
+    Excuse("second resharding", OPERATION_FAILED, ("cursor",), "old order is no longer kept"),
+    Excuse("drain", OPERATION_FAILED, ("cursor",), "old order is no longer kept"),
     # A cursor ends with its index (indexes.md).
     Excuse("drop of an index", HOST_UNREACHABLE, ("cursor",), "the index that this search read was dropped"),
 ]
