@@ -53,6 +53,7 @@ void Governor::Update(const Cycle& cycle, const Goal& goal) {
     const bool was_used = budget_ == 0 || 1.5 * cycle.mb_per_s > budget_;
     const double growth = delay >= 1 ? 1 : delay < 0.5 && !has_slowed_down_ ? 2 : 1.15;
     // A budget that the moves do not use says nothing about their effect, so it does not grow.
+    if (budget_ == 0) budget_ = cycle.mb_per_s;  // the first requests have come, and the moves do not disturb them
     budget_ = std::max({goal.least_mb_per_s, budget_, std::min(growth * budget_, 2 * cycle.mb_per_s)});
     reason_ = was_used ? "speeds up as far as migration.added_latency_ms allows" : "";
   } else {

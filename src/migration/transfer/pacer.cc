@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <thread>
+#include <utility>
 
 #include "common/limits/pace_limits.h"
 #include "common/runtime/machine_cores.h"
@@ -78,8 +79,9 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
 }
 
 std::string_view Pacer::Pace(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
-  const auto [is_limited, reason] = Wait(bytes, side, pace, stopped);
-  PreferIdleCores(is_limited && !pace.urgent());
+  const std::string_view reason = Wait(bytes, side, pace, stopped);
+  // A replica without requests may share its machine with one that has some.
+  PreferIdleCores(pace.least_mb_per_s() > 0 && !pace.urgent());
   return reason;
 }
 
@@ -92,12 +94,11 @@ v1::MovePace Pacer::UsualPace() {
   return pace;
 }
 
-std::pair<bool, std::string_view> Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace,
-                                              const std::function<bool()>& stopped) {
+std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
   const std::chrono::nanoseconds worked = CoreUse::TimeOfThreadSinceLastCall();
   MutexLock lock(mutex_);
   last_pace_ = pace;
-  if (pace.least_mb_per_s() == 0) return {false, ""};
+  if (pace.least_mb_per_s() == 0) return "";
   core_use_.NoteBackground(worked);
   const MonotonicTime now = Clock::System()->Now();
   const milliseconds in_cycle = Clock::System()->Wall() % kCycle;
@@ -105,7 +106,7 @@ std::pair<bool, std::string_view> Pacer::Wait(int64_t bytes, Side side, const v1
   imports_ = imports_ || side == Side::kTarget;
   Measure(now, in_cycle < kPause && governor_.wants_pause() && bytes_ >= kLeastBytesForAPause, pace);
   // A slow move keeps the source's oplog on its disk for longer.
-  if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return {false, ""};
+  if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return "";
   const double rate = std::max(governor_.mb_per_s(), LeastRateOf(pace));
   const MonotonicTime until =
       std::max<MonotonicTime>(limiter_.Take(bytes, rate * 1e6, now).end, pausing_ ? now + kPause - in_cycle : now);
@@ -113,7 +114,7 @@ std::pair<bool, std::string_view> Pacer::Wait(int64_t bytes, Side side, const v1
   const std::string_view reason = governor_.reason();
   lock.unlock();
   SleepUntil(until, stopped);
-  return {true, reason};
+  return reason;
 }
 
 }  // namespace terrane::shard

@@ -5,7 +5,6 @@
 #include <atomic>
 #include <functional>
 #include <string_view>
-#include <utility>
 
 #include "common/base/clock.h"
 #include "common/base/histogram.h"
@@ -48,9 +47,8 @@ class Pacer {
   bool NeedsRelief() const { return needs_relief_; }
 
  private:
-  // Returns whether there is a budget, and its reason.
-  std::pair<bool, std::string_view> Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
-                                         const std::function<bool()>& stopped);
+  std::string_view Wait(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
+                        const std::function<bool()>& stopped);
   void Measure(MonotonicTime now, bool pausing, const terrane::v1::MovePace& pace)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

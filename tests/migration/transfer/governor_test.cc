@@ -80,6 +80,13 @@ TEST(GovernorTest, ReachesFullSpeedSoonAndWithoutPausesWhileRequestsAreQuick) {
   EXPECT_EQ(governor.reason(), "");
 }
 
+TEST(GovernorTest, KeepsItsSpeedWhenTheFirstRequestsComeAndDoNotSuffer) {
+  Governor governor;
+  ModelledShard{.requests = 0}.Run(&governor, 3);
+  ModelledShard{.usual_us = 200, .extra_us = 3000}.Run(&governor, 1);
+  EXPECT_GE(governor.mb_per_s(), kFullSpeed);
+}
+
 TEST(GovernorTest, DoesNotBlameMovesForABusyHour) {
   Governor governor;
   ModelledShard{}.Run(&governor, 30);
