@@ -63,6 +63,13 @@ std::optional<v1::MigrationProgress> CoordinatorLoop::Progress(const v1::Migrati
   if (found->second.phase != Phase::Of(record)) {
     progress.clear_pace();
     progress.clear_seconds_left();
+  } else if (const uint64_t first = BatchOf(record); first != 0) {
+    std::vector<MoveWork> batch;
+    const auto begin = progress_.lower_bound(first);
+    for (auto move = begin; move != progress_.end() && move->first < first + record.fold_moves(); ++move)
+      batch.push_back(move->second.work);
+    progress.set_seconds_left(
+        SecondsLeft(batch, static_cast<size_t>(std::distance(begin, found)), TurnsOfBatch(record)));
   }
   return progress;
 }
@@ -111,7 +118,7 @@ void CoordinatorLoop::Look(uint64_t id) {
   Perform(id, &task, std::move(plan));
   {
     std::lock_guard lock(progress_mutex_);
-    progress_[id] = {task.Progress(), task.last_progress, Phase::Of(task.record)};
+    progress_[id] = {task.Progress(), task.last_progress, Phase::Of(task.record), task.Work()};
   }
   if (is_newly_paused || leaves_its_place || (was_undecided && !BeforeCommit(StageOf(task.record)))) AdmitMore();
 }

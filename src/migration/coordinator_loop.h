@@ -90,6 +90,7 @@ class CoordinatorLoop : public std::enable_shared_from_this<CoordinatorLoop> {
     v1::MigrationProgress progress;
     std::optional<MonotonicTime> last_progress;
     Phase phase;
+    MoveWork work;
   };
   std::map<uint64_t, Published> progress_;
 };

@@ -40,20 +40,22 @@ void NoteSilence(bool silent, MonotonicTime now, std::optional<MonotonicTime>* s
   if (!*since) *since = now;
 }
 
-// At the present pace. Hashing is taken to be twice as fast as copying. 0: unknown.
-double SecondsLeft(const v1::Migration& record, const Observations& seen) {
-  if (!seen.import) return 0;
-  const auto total = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));
-  if (StageOf(record) == Stage::kCopying && seen.import->recent_mb_per_s() > 0)
-    return (1.5 * total - static_cast<double>(seen.import->bytes())) / 1e6 / seen.import->recent_mb_per_s();
-  if (StageOf(record) == Stage::kVerifying && seen.mirror_began) {
+// At the present pace.
+double HashSecondsLeft(const v1::Migration& record, const Observations& seen, double bytes) {
+  if (seen.mirror_began) {
     const auto left = *seen.mirror_began + std::chrono::milliseconds(record.mirror_ms()) - seen.now;
     return std::max(0.0, std::chrono::duration<double>(left).count());
   }
-  if (StageOf(record) != Stage::kVerifying || !seen.verify || seen.verify->done() || seen.verify->bytes() == 0)
-    return 0;
+  if (!seen.verify || seen.verify->done() || seen.verify->bytes() == 0) return 0;
   const double lasted = std::chrono::duration<double>(seen.now - seen.stage_seen).count();
-  return lasted * std::max(0.0, total / static_cast<double>(seen.verify->bytes()) - 1);
+  return lasted * std::max(0.0, bytes / static_cast<double>(seen.verify->bytes()) - 1);
+}
+
+// The rate of one second is too restless for an estimate.
+double Smoothed(double before, const v1::ImportStatus& import, MonotonicTime passed) {
+  constexpr std::chrono::duration<double> kMemory(5);
+  const double present = 1e6 * (import.recent_mb_per_s() > 0 ? import.recent_mb_per_s() : import.mb_per_s());
+  return before == 0 ? present : before + (present - before) * std::min(1.0, passed / kMemory);
 }
 
 }  // namespace
@@ -116,6 +118,10 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   state.failures = state.refusals = 0;
   state.error = absl::OkStatus();
   if (auto* import = std::get_if<v1::ImportStatus>(&*answer)) {
+    if (StageOf(record) == Stage::kCopying) {
+      bytes_per_s = Smoothed(bytes_per_s, *import, now - seen.import_at);
+      limit_mb_per_s = seen.pace.most_mb_per_s();
+    }
     seen.import = std::move(*import);
     seen.import_at = now;
     const auto code = static_cast<absl::StatusCode>(seen.import->error_code());
@@ -149,6 +155,24 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   }
 }
 
+MoveWork MoveTask::Work() const {
+  constexpr double kNearItsLimit = 0.8;
+  MoveWork work{.stage = StageOf(record), .bytes_per_s = bytes_per_s};
+  const bool has_error = work.stage == Stage::kCopying && seen.import && !seen.import->error().empty();
+  work.stands_still = record.paused() || seen.target_silent || seen.source_silent || has_error;
+  work.is_limited = limit_mb_per_s > 0 && bytes_per_s >= kNearItsLimit * 1e6 * limit_mb_per_s;
+  const bool has_indexes = work.stage > Stage::kVerifying || (seen.indexes && seen.indexes->settled());
+  work.indexes = has_indexes || record.reverses() != 0 ? 0 : static_cast<int>(seen.context.indexes.size());
+  if (seen.indexes) work.index_seconds_left = static_cast<double>(seen.indexes->left_ms()) / 1000;
+  if (seen.verify) work.hashed_bytes = static_cast<double>(seen.verify->bytes());
+  if (!seen.import) return work;
+  work.bytes = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));
+  work.copied_bytes = static_cast<double>(seen.import->bytes());
+  work.copied_documents = static_cast<double>(seen.import->documents());
+  if (work.stage == Stage::kVerifying) work.hash_seconds_left = HashSecondsLeft(record, seen, work.bytes);
+  return work;
+}
+
 v1::MigrationProgress MoveTask::Progress() const {
   v1::MigrationProgress progress;
   if (seen.import) {
@@ -163,14 +187,13 @@ v1::MigrationProgress MoveTask::Progress() const {
   }
   if (seen.verify) progress.set_verified_bytes(seen.verify->bytes());
   const bool copying = StageOf(record) == Stage::kCopying && seen.import;
-  if (record.paused() || seen.target_silent || seen.source_silent || (copying && !seen.import->error().empty())) {
+  const MoveWork work = Work();
+  if (work.stands_still) {
     progress.clear_mb_per_s();
     progress.set_pace(waiting);
     return progress;
   }
-  // The indexes are built while both sides hash.
-  const double for_indexes = seen.indexes ? static_cast<double>(seen.indexes->left_ms()) / 1000 : 0;
-  progress.set_seconds_left(std::max(SecondsLeft(record, seen), for_indexes));
+  progress.set_seconds_left(SecondsLeft({&work, 1}, 0, 1));
   progress.set_pace(copying && !seen.import->pace().empty() ? seen.import->pace() : waiting);
   return progress;
 }

@@ -7,6 +7,7 @@
 #include "absl/status/statusor.h"
 #include "common/runtime/timer.h"
 #include "migration/next_step.h"
+#include "migration/time_left.h"
 #include "terrane/v1/cluster.pb.h"
 
 namespace terrane::migration {
@@ -29,6 +30,9 @@ struct MoveTask {
   std::string waiting;
   // When the target last told of more hashed or indexed data in this stage.
   std::optional<MonotonicTime> last_progress;
+  // As they were during the copy:
+  double bytes_per_s = 0;
+  double limit_mb_per_s = 0;
 
   // Takes over the committed record. Returns true if stage, attempt or pause have changed.
   bool Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now);
@@ -36,6 +40,8 @@ struct MoveTask {
   void Sent(StepKind kind, MonotonicTime now);
   // Notes the answer to a step of this generation.
   void Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, absl::StatusOr<StepAnswer> answer);
+  MoveWork Work() const;
+  // The time left is that of a move without a batch.
   v1::MigrationProgress Progress() const;
 };
 

@@ -24,10 +24,11 @@ function progressOf(move, progress) {
 function moveRow({migration: move, progress}, mayAbort) {
   const figures = move.figures ?? {};
   const rate = progress?.mbPerS || figures.copyMbPerS;
+  const left = progress?.secondsLeft >= 1 && `about ${duration(1000 * Math.round(progress.secondsLeft))} left`;
   const pauses = figures.writePauseMs ? `writes ${duration(figures.writePauseMs)}, reads ${duration(figures.readPauseMs)}` : '';
   return [move.id, stored(textOf(move.requestId) || 'dropped'), stored(`${move.source} → ${move.target}`),
     move.paused ? 'paused' : move.stage.toLowerCase().replace('_', ' '), progressOf(move, progress),
-    [rate ? `${rate.toFixed(1)} MB/s` : '', progress?.pace].filter(Boolean).join(', '), pauses,
+    [rate ? `${rate.toFixed(1)} MB/s` : '', progress?.pace, left].filter(Boolean).join(', '), pauses,
     mayAbort && ABORTABLE.includes(move.stage) ? action('Abort', 'AbortMigration', move.id) : ''];
 }
 

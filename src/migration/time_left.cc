@@ -1,0 +1,81 @@
+#include "migration/time_left.h"
+
+#include <algorithm>
+#include <ranges>
+
+namespace terrane::migration {
+namespace {
+
+// The work for one byte of documents.
+constexpr double kWorkOfHashing = 0.5;
+constexpr double kWorkOfScanning = 0.25;
+// To sort, write and prove an index entry of usual size.
+constexpr double kWorkOfAnEntry = 100;
+// What the other work reaches at least, if only a limit has held the copy back.
+constexpr double kUnlimitedBytesPerSecond = 100e6;
+
+struct BatchSums {
+  double usual_bytes = 0;  // of a chunk
+  double documents_per_byte = 0;
+  double rate_of_one = 0;  // over the latest copies
+  bool is_limited = false;
+};
+
+BatchSums SumsOf(std::span<const MoveWork> batch, uint32_t turns) {
+  BatchSums sums;
+  double sized = 0;
+  double rated = 0;
+  double copied = 0;
+  for (const MoveWork& move : std::views::reverse(batch)) {
+    sized += move.bytes > 0 ? 1 : 0;
+    sums.usual_bytes += move.bytes;
+    copied += move.copied_bytes;
+    sums.documents_per_byte += move.copied_documents;
+    if (move.bytes_per_s == 0 || rated >= 2 * turns) continue;
+    ++rated;
+    sums.rate_of_one += move.bytes_per_s;
+    sums.is_limited = sums.is_limited || move.is_limited;
+  }
+  sums.usual_bytes /= std::max(sized, 1.0);
+  sums.documents_per_byte /= std::max(copied, 1.0);
+  sums.rate_of_one /= std::max(rated, 1.0);
+  return sums;
+}
+
+}  // namespace
+
+double SecondsLeft(std::span<const MoveWork> batch, size_t own, uint32_t turns) {
+  if (batch[own].stage > Stage::kVerifying || batch[own].stands_still) return 0;
+  turns = std::clamp<uint32_t>(turns, 1, static_cast<uint32_t>(batch.size()));
+  const BatchSums sums = SumsOf(batch, turns);
+  const double copy_rate = sums.rate_of_one * turns;
+  const double rate = sums.is_limited ? std::max(copy_rate, kUnlimitedBytesPerSecond) : copy_rate;
+  const auto seconds = [](double work, double per_s) { return per_s > 0 ? work / per_s : 0; };
+
+  double to_copy = 0;
+  double all_bytes = 0;
+  double waiting_hashes = 0;  // work of the moves that have not begun to hash, until the own one ends
+  double hashing_seconds = 0;
+  double index_seconds = 0;
+  int indexes = batch[own].indexes;
+  const size_t end_of_turn = batch[own].stage == Stage::kVerifying ? own + 1 : (own / turns + 1) * turns;
+  for (size_t i = 0; i < batch.size(); ++i) {
+    const MoveWork& move = batch[i];
+    const double bytes = move.bytes > 0 ? move.bytes : sums.usual_bytes;
+    all_bytes += bytes;
+    if (move.stage < Stage::kCatchingUp) {
+      if (move.stands_still || copy_rate == 0) return 0;
+      to_copy += std::max(0.0, bytes - move.copied_bytes);
+    }
+    if (move.stage >= Stage::kVerifying) indexes = std::min(indexes, move.indexes);
+    index_seconds = std::max(index_seconds, move.index_seconds_left);
+    if (i >= end_of_turn || move.stage > Stage::kVerifying) continue;
+    if (move.hashed_bytes == 0) waiting_hashes += kWorkOfHashing * bytes;
+    hashing_seconds = std::max(hashing_seconds, move.hash_seconds_left);
+  }
+  if (index_seconds == 0 && indexes > 0)
+    index_seconds = seconds(all_bytes * (kWorkOfScanning + kWorkOfAnEntry * indexes * sums.documents_per_byte), rate);
+  return seconds(to_copy, copy_rate) + std::max(hashing_seconds, index_seconds) + seconds(waiting_hashes, rate);
+}
+
+}  // namespace terrane::migration

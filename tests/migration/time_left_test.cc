@@ -1,0 +1,57 @@
+#include "migration/time_left.h"
+
+#include <gtest/gtest.h>
+
+#include <vector>
+
+namespace terrane::migration {
+namespace {
+
+// Six chunks of 100 MB, of which two copy at 10 MB/s each, and are half done.
+std::vector<MoveWork> BatchThatHasBegun(int indexes) {
+  std::vector<MoveWork> batch(6, {.indexes = indexes});
+  batch[0] = batch[1] = {.stage = Stage::kCopying,
+                         .bytes = 100e6,
+                         .copied_bytes = 50e6,
+                         .copied_documents = 50e3,
+                         .bytes_per_s = 10e6,
+                         .indexes = indexes};
+  return batch;
+}
+
+TEST(TimeLeftTest, AMoveWaitsForAllCopiesAndThenForItsTurn) {
+  const std::vector<MoveWork> batch = BatchThatHasBegun(0);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 25 + 5);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 1, 2), 25 + 5);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 4, 2), 25 + 15);
+}
+
+TEST(TimeLeftTest, TheIndexesOfTheWholeCopyCount) {
+  EXPECT_DOUBLE_EQ(SecondsLeft(BatchThatHasBegun(5), 0, 2), 25 + 22.5 + 5);
+}
+
+TEST(TimeLeftTest, AWaitingMoveTakesOverWhatTheWorkingOnesMeasure) {
+  std::vector<MoveWork> batch(4, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6, .indexes = 5});
+  for (MoveWork* const move : {&batch[0], &batch[1]}) {
+    move->stage = Stage::kVerifying;
+    move->hashed_bytes = 50e6;
+    move->hash_seconds_left = 3;
+    move->index_seconds_left = 40;
+  }
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 40);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 2), 40 + 5);
+}
+
+TEST(TimeLeftTest, AnOperatorsLimitSlowsOnlyTheCopy) {
+  const MoveWork move{.stage = Stage::kCopying, .bytes = 100e6, .bytes_per_s = 1e6, .is_limited = true};
+  EXPECT_DOUBLE_EQ(SecondsLeft({&move, 1}, 0, 1), 100.5);
+}
+
+TEST(TimeLeftTest, IsUnknownWhileACopyOfTheBatchStandsStill) {
+  std::vector<MoveWork> batch = BatchThatHasBegun(0);
+  batch[1].stands_still = true;
+  EXPECT_EQ(SecondsLeft(batch, 4, 2), 0);
+}
+
+}  // namespace
+}  // namespace terrane::migration
