@@ -1,6 +1,7 @@
 // Builds from sorted files, step by step, with a real store and log.
 #include <gmock/gmock.h>
 
+#include <array>
 #include <atomic>
 #include <random>
 
@@ -60,9 +61,18 @@ class IndexBuildTest : public IndexesTest {
     EXPECT_TRUE(Propose(entry).ok());
   }
   IndexesOfCopy State() { return *host_->applier().IndexesOf(kCopy); }
+  IndexStepOptions Options() {
+    IndexStepOptions options = small_ranges_;
+    options.sort.await_files = [this](CopyId copy) { return host_->applier().pending_segments().Await(copy); };
+    return options;
+  }
   std::optional<v1::ShardEntry> Work(bool may_sort = true) {
-    if (!steps_) steps_.emplace(&host_->store(), kCopy, small_ranges_);
+    if (!steps_) steps_.emplace(&host_->store(), kCopy, Options());
     const auto entry = steps_->Next(*host_->applier().View(), State(), may_sort, [](size_t) { return true; });
+    if (expects_new_sort_ && absl::IsAborted(entry.status())) {
+      expects_new_sort_ = false;
+      return std::nullopt;
+    }
     EXPECT_TRUE(entry.ok()) << entry.status();
     return entry.value_or(std::nullopt);
   }
@@ -88,6 +98,37 @@ class IndexBuildTest : public IndexesTest {
     EXPECT_EQ(CompareIndexes(host_->core(), {}, **host_->store().View(kCopy), kCopy, KeyRange()).value(), "");
   }
 
+  // Logs the first file of the build with sound checksums, but with other entries. They have values, shard key and id.
+  using Entries = std::vector<std::array<std::string, 3>>;
+  void PlantInFirstFile(const std::function<void(Entries*)>& plant) {
+    Define({by_n_});
+    Advance();
+    std::optional<v1::ShardEntry> entry;
+    while (!entry && !HasFailure()) entry = Work();
+    v1::IndexBuildStep& step = *entry->mutable_index_build_step();
+    const CopyIndex index = State().indexes[0];
+    Entries entries;
+    for (auto cursor = (*host_->store().View(kCopy))->Documents(kCopy, KeyRange()); cursor->Valid(); cursor->Next()) {
+      const std::string values = index.key->EntriesOf(cursor->document())->values[0];
+      if (EntryPlace{values, cursor->shard_key(), cursor->id()} <= EntryAt(step.last()))
+        entries.push_back({values, std::string(cursor->shard_key()), std::string(cursor->id())});
+    }
+    std::ranges::sort(entries);
+    plant(&entries);
+    std::ranges::sort(entries);
+    const auto file = host_->store().NewSegment(kCopy, StrCat("b", step.build())).value();
+    for (const auto& [values, key, id] : entries)
+      ASSERT_TRUE(file->AddIndexEntry(index.prefix(), values, key, id).ok());
+    storage::ToProto(file->Finish().value().files[0], step.mutable_files(0));
+    ASSERT_EQ(Propose(*entry).outcome, Outcome::kApplied);
+  }
+  std::string ProblemAtTheEnd() {
+    Finish();
+    EXPECT_FALSE(expects_new_sort_);
+    return State().indexes[0].record.problem();
+  }
+
+  bool expects_new_sort_ = false;
   const v1::Index by_n_ = Definition(1, R"({"n": 1})");
   std::atomic<uint64_t> free_bytes_ = 1 << 29;
   std::optional<IndexSteps> steps_;
@@ -105,7 +146,7 @@ TEST_F(IndexBuildTest, ThreadsSortThePiecesOfACopyAndShareTheirFindings) {
   }
   ASSERT_FALSE(host_->store().CutKeys(kCopy, KeyRange(), 4, 1)->empty());
   Executor helpers("helpers", 3);
-  IndexStepOptions options = small_ranges_;
+  IndexStepOptions options = Options();
   options.sort.helpers = &helpers;
   options.sort.threads = 4;
   options.sort.least_piece_bytes = 1;
@@ -142,6 +183,29 @@ TEST_F(IndexBuildTest, EndsRightAfterWritesPowerCutsAndLostOrLateSteps) {
     }
     ExpectComplete();
   }
+}
+
+TEST_F(IndexBuildTest, TheProofPassesAFileWithTheRightEntries) {
+  PlantInFirstFile([](Entries*) {});
+  EXPECT_EQ(ProblemAtTheEnd(), "");
+}
+
+TEST_F(IndexBuildTest, TheProofFindsAWrongEntry) {
+  PlantInFirstFile([](Entries* entries) { entries->front()[2] = IdOf(-1); });
+  expects_new_sort_ = true;
+  EXPECT_THAT(ProblemAtTheEnd(), HasSubstr("have a wrong entry"));
+}
+
+TEST_F(IndexBuildTest, TheProofFindsAMissingEntry) {
+  PlantInFirstFile([](Entries* entries) { entries->pop_back(); });
+  expects_new_sort_ = true;
+  EXPECT_THAT(ProblemAtTheEnd(), HasSubstr("lack an entry"));
+}
+
+TEST_F(IndexBuildTest, ANewLeaderProvesTheFilesOfTheOldOne) {
+  PlantInFirstFile([](Entries* entries) { entries->push_back({entries->front()[0], KeyOf("a"), IdOf(1000)}); });
+  steps_.reset();
+  EXPECT_THAT(ProblemAtTheEnd(), HasSubstr("have a wrong entry for document 1000"));
 }
 
 TEST_F(IndexBuildTest, TakesOverABuildOfAnOlderVersion) {

@@ -37,8 +37,9 @@ std::string NameOfIndexStep(const v1::ShardEntry& entry) {
   return absl::AsciiStrToLower(v1::IndexBuildStep::Kind_Name(step.kind()));
 }
 
-IndexStepOptions WithHelpers(IndexStepOptions options, Executor* helpers) {
+IndexStepOptions WithHelpers(IndexStepOptions options, const Core* core, Executor* helpers) {
   options.sort.helpers = helpers;
+  options.sort.await_files = [core](CopyId copy) { return core->applier->pending_segments().Await(copy); };
   return options;
 }
 
@@ -47,7 +48,7 @@ IndexStepOptions WithHelpers(IndexStepOptions options, Executor* helpers) {
 IndexBuilder::IndexBuilder(const Core* core, IndexStepOptions options, Hold hold)
     : core_(*core),
       sorters_("index-sort", static_cast<int>(options.sort.threads)),
-      options_(WithHelpers(options, &sorters_)),
+      options_(WithHelpers(std::move(options), core, &sorters_)),
       hold_(std::move(hold)),
       loop_(std::make_unique<Periodic>(kLookInterval, [this] { Run(); })) {}
 

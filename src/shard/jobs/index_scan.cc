@@ -1,6 +1,7 @@
 #include "shard/jobs/index_scan.h"
 
 #include "common/base/status.h"
+#include "shard/jobs/index_proof.h"
 
 namespace terrane::shard {
 namespace {
@@ -63,6 +64,7 @@ absl::Status IndexScan::AddDocument(const DocumentPlace& place, std::string_view
     findings.types |= entries->types;
     for (const std::string& values : entries->values) {
       TERRANE_RETURN_IF_ERROR(sorter_.Add({static_cast<uint8_t>(i), values, place.first, place.second}));
+      AddToSum({values, place.first, place.second}, &findings.sum);
       entry_bytes_ += values.size() + place.first.size() + place.second.size();
       ++entries_;
     }

@@ -12,6 +12,7 @@
 #include "absl/status/statusor.h"
 #include "migration/ownership/ownership.h"
 #include "shard/state/indexes.h"
+#include "storage/digest.h"
 #include "storage/entry_sorter.h"
 #include "storage/store.h"
 
@@ -29,6 +30,7 @@ class IndexScan {
   struct Findings {
     uint32_t array_fields = 0;
     document::ValueTypes types = 0;
+    storage::Digest sum;  // of the entries, for IndexProof
     std::string problem;  // not empty: a document cannot be indexed
   };
 

@@ -22,6 +22,8 @@ constexpr size_t kSlicesOfARound = 32;
 constexpr size_t kMostFilesOfAStep = 3;
 // Merging an entry and writing it are each half as much work as copying it.
 constexpr size_t kPassesOfAnEntry = 2;
+// Reading an entry for the proof is this much cheaper than copying it.
+constexpr size_t kProvedForOneCopied = 4;
 
 bool IsSameSort(const CopyIndex& begun, const CopyIndex& now) {
   return now.Is(v1::CopyIndex::SORTING) && now.id() == begun.id() && now.record.build() == begun.record.build();
@@ -45,7 +47,8 @@ absl::Status Report(const IndexSort::Worked& worked, size_t bytes) {
 IndexSort::IndexSort(storage::Store* store, CopyId copy, const IndexesOfCopy& indexes, const IndexSortOptions& options)
     : store_(*store), copy_(copy), options_(options) {
   for (const CopyIndex& index : indexes.indexes) {
-    if (index.Is(v1::CopyIndex::SORTING) && targets_.size() <= UINT8_MAX) targets_.emplace_back().index = index;
+    if (index.Is(v1::CopyIndex::SORTING) && targets_.size() <= UINT8_MAX)
+      targets_.push_back({.index = index, .proof = IndexProof(store, copy, index, options.await_files)});
   }
 }
 
@@ -108,11 +111,12 @@ absl::StatusOr<IndexSort::Step> IndexSort::Advance(const Ownership& ownership, c
   for (Target& target : targets_) {
     target.now = indexes.Find(target.index.id());
     if (target.now != nullptr && !IsSameSort(target.index, *target.now)) target.now = nullptr;
+    if (target.findings.problem.empty()) target.findings.problem = target.proof.problem();
     if (target.now != nullptr && !target.findings.problem.empty()) return StepFor(target, v1::IndexBuildStep::FAIL);
   }
   absl::StatusOr<Step> step = Step();
   if (is_scanned_) {
-    step = WriteFiles(worked);
+    step = WriteFiles(ownership, worked);
   } else if (absl::Status scanned = Scan(ownership, worked); !scanned.ok()) {
     step = std::move(scanned);
   }
@@ -163,6 +167,7 @@ absl::Status IndexSort::Scan(const Ownership& ownership, const Worked& worked) {
 void IndexSort::CollectFindings() {
   scanned_ = entries_ = 0;
   scanned_bytes_ = 0;
+  for (Target& target : targets_) target.findings.sum = {};
   for (const auto& scan : scans_) {
     scanned_ += scan->documents();
     entries_ += scan->entries();
@@ -171,12 +176,28 @@ void IndexSort::CollectFindings() {
       IndexScan::Findings& all = targets_[i].findings;
       all.array_fields |= scan->findings(i).array_fields;
       all.types |= scan->findings(i).types;
+      all.sum += scan->findings(i).sum;
       if (all.problem.empty()) all.problem = scan->findings(i).problem;
     }
   }
 }
 
-absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Worked& worked) {
+absl::StatusOr<IndexSort::Step> IndexSort::Prove(const Ownership& ownership, const Worked& worked) {
+  Target& target = targets_[current_];
+  IndexProof& proof = target.proof;
+  if (!proof.has_compared())
+    TERRANE_RETURN_IF_ERROR(proof.EndComparison(ownership, EntryAt(target.now->record.done())));
+  if (!proof.has_summed()) {
+    TERRANE_ASSIGN_OR_RETURN(const size_t bytes, proof.Sum(kProvedForOneCopied * options_.slice_bytes));
+    TERRANE_RETURN_IF_ERROR(Report(worked, bytes / kProvedForOneCopied));
+  }
+  if (!proof.has_summed() || !proof.problem().empty()) return Step();
+  if (!proof.Fits(target.findings.sum))
+    return Aborted("the files differ from the sort, so a new sort will compare their entries one by one");
+  return StepFor(target, v1::IndexBuildStep::END_INGEST);
+}
+
+absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Ownership& ownership, const Worked& worked) {
   Target& target = targets_[current_];
   if (target.now == nullptr) {
     merged_ = {};
@@ -186,7 +207,7 @@ absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Worked& worked) {
     return target.last_file;
   }
   if (merged_.files.empty() && !HasEntryOfCurrent()) {
-    if (target.now != nullptr) return StepFor(target, v1::IndexBuildStep::END_INGEST);
+    if (target.now != nullptr) return Prove(ownership, worked);
     ++current_;
     return Step();
   }
@@ -199,7 +220,7 @@ absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Worked& worked) {
   }
   std::vector<storage::BuiltSegment> built(ready.files.size());
   TERRANE_RETURN_IF_ERROR(SideBySide(built.size() + (HasEntryOfCurrent() ? 1 : 0), [&](size_t i) -> absl::Status {
-    if (i == built.size()) return Merge(worked, &merged_);
+    if (i == built.size()) return Merge(ownership, worked, &merged_);
     TERRANE_ASSIGN_OR_RETURN(built[i], WriteFile(target, ready.files[i], worked));
     return absl::OkStatus();
   }));
@@ -212,15 +233,17 @@ absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Worked& worked) {
   return target.last_file;
 }
 
-absl::Status IndexSort::Merge(const Worked& worked, Merged* merged) {
+absl::Status IndexSort::Merge(const Ownership& ownership, const Worked& worked, Merged* merged) {
   const size_t most_files = std::clamp<size_t>(options_.threads - 1, 1, kMostFilesOfAStep);
   const bool is_wanted = targets_[current_].now != nullptr;
+  IndexProof& proof = targets_[current_].proof;
   size_t last_at = 0;  // in the last file
   size_t unreported = 0;
   for (size_t bytes = 0; HasEntryOfCurrent() && bytes < most_files * options_.file_bytes; ++passed_) {
     storage::EntrySorter& least = *heap_.front();
     const std::string_view record = least.record();
     if (is_wanted && (!merged->files.empty() || PlaceOfRecord(record) > EntryAt(merged->after))) {
+      if (!proof.has_compared()) TERRANE_RETURN_IF_ERROR(proof.EndComparison(ownership, EntryAt(merged->after)));
       if (merged->files.empty() || merged->files.back().size() >= options_.file_bytes)
         merged->files.emplace_back().reserve(
             std::min(options_.file_bytes + options_.file_bytes / 64, 2 * scanned_bytes_));
@@ -228,6 +251,8 @@ absl::Status IndexSort::Merge(const Worked& worked, Merged* merged) {
       const auto size = storage::NativeBytes<uint32_t>(record.size());
       last_at = file.append(size.data(), size.size()).size();
       file.append(record);
+    } else if (is_wanted && !proof.has_compared()) {
+      TERRANE_RETURN_IF_ERROR(proof.Compare(ownership, PlaceOfRecord(record)));
     }
     bytes += sizeof(uint32_t) + record.size();
     unreported += record.size() / kPassesOfAnEntry;
@@ -236,6 +261,7 @@ absl::Status IndexSort::Merge(const Worked& worked, Merged* merged) {
     TERRANE_RETURN_IF_ERROR(least.Next());
     least.Valid() ? void(std::ranges::push_heap(heap_, HasLaterEntry)) : heap_.pop_back();
   }
+  proof.Rest();
   if (!merged->files.empty())
     merged->last = SavePlace(PlaceOfRecord(std::string_view(merged->files.back()).substr(last_at)));
   return Report(worked, unreported);

@@ -5,7 +5,7 @@
 // moment, and each other entry has a side record. So a new leader sorts again, and continues after the last file.
 //
 // With helpers, several scans read the pieces of a large copy side by side. Then one thread merges their entries, while others
-// write the files for the entries before.
+// write the files for the entries before. Each index ends with its proof.
 #pragma once
 
 #include <functional>
@@ -18,6 +18,7 @@
 #include "absl/status/statusor.h"
 #include "common/runtime/executor.h"
 #include "migration/ownership/ownership.h"
+#include "shard/jobs/index_proof.h"
 #include "shard/jobs/index_scan.h"
 #include "shard/state/indexes.h"
 #include "storage/store.h"
@@ -32,6 +33,7 @@ struct IndexSortOptions {
   Executor* helpers = nullptr;                      // null: the caller does all work
   size_t threads = 1;                               // with the caller
   uint64_t least_piece_bytes = uint64_t{32} << 20;  // of documents on disk, for each scan
+  IndexProof::AwaitFiles await_files;
 };
 
 class IndexSort {
@@ -63,9 +65,10 @@ class IndexSort {
   using Step = std::optional<terrane::v1::IndexBuildStep>;
   struct Target {
     CopyIndex index;
+    IndexProof proof;
     const CopyIndex* now = nullptr;  // during Advance; null: its build has ended
-    IndexScan::Findings findings;
-    Step last_file;
+    IndexScan::Findings findings = {};
+    Step last_file = {};
   };
   // Successive entries of one index, for the files of one step.
   struct Merged {
@@ -81,9 +84,11 @@ class IndexSort {
   absl::Status BeginScans();
   absl::Status Scan(const Ownership& ownership, const Worked& worked);
   void CollectFindings();
-  absl::StatusOr<Step> WriteFiles(const Worked& worked);
+  absl::StatusOr<Step> WriteFiles(const Ownership& ownership, const Worked& worked);
+  // When all entries of the current target are in the store.
+  absl::StatusOr<Step> Prove(const Ownership& ownership, const Worked& worked);
   // Takes the next entries of the current target. Those up to `merged->after` are in the index already.
-  absl::Status Merge(const Worked& worked, Merged* merged);
+  absl::Status Merge(const Ownership& ownership, const Worked& worked, Merged* merged);
   absl::StatusOr<storage::BuiltSegment> WriteFile(const Target& target, std::string_view records,
                                                   const Worked& worked) const;
   bool HasEntryOfCurrent() const { return !heap_.empty() && heap_.front()->entry().index == current_; }
