@@ -122,6 +122,9 @@ int main(int argc, char** argv) {
               static_cast<unsigned long long>(first), static_cast<unsigned long long>(failed), took.count(),
               took.count() * 1000 / static_cast<double>(seeds),
               static_cast<double>(events) / static_cast<double>(seeds));
+  for (const auto& [name, test] : terrane::simulation::Probes::TestsOfRareCases()) {
+    if (probes.Count(name) == 0) std::printf("not hit, but %s shows it: %s\n", test.c_str(), name.c_str());
+  }
   for (const std::string& name : probes.NeverHit(running)) std::printf("never hit: %s\n", name.c_str());
   return failed == 0 ? 0 : 1;
 }

@@ -17,6 +17,16 @@ std::string ReplayCommand(const SystemOptions& options) {
                 options.faults ? "" : " --no-faults", options.moves ? "" : " --no-moves", " --trace");
 }
 
+const std::map<std::string, std::string>& Probes::TestsOfRareCases() {
+  static const std::map<std::string, std::string> tests = {
+      {"F with an old token refused", "SwitchTest.RefusedEntryLeavesOnlyTheAppliedPosition"},
+      {"segment refused at apply because of its position", "Ownership.T58_SegmentFromBeforeThePinIsRefused"},
+      {"segment that is in already", "ManyChunksTest.TakesAWholeChunkInOneBatchOnceAndNotFromBeforeThePin"},
+      {"repair refused because of its position", "Ownership.T73_OpenRangeStopsTheTailAndIsOnlyBegunAgain"},
+      {"request ahead of its shard", "SwitchTest.TargetFromPrepareToOwner"}};
+  return tests;
+}
+
 const std::vector<std::string>& Probes::Names() {
   static const std::vector<std::string> names = {
       "write acknowledged",
@@ -220,7 +230,7 @@ std::vector<std::string> Probes::NeverHit(const SystemOptions& options) const {
                          : options.moments ? NamesOfMoments()
                                            : Names();
   for (const std::string& name : expected) {
-    if (Count(name) == 0) never.push_back(name);
+    if (Count(name) == 0 && !TestsOfRareCases().contains(name)) never.push_back(name);
   }
   return never;
 }

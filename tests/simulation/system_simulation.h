@@ -53,6 +53,9 @@ class Probes {
   void Hit(const char* name, uint64_t times = 1) { hits_[name] += times; }
   uint64_t Count(const std::string& name) const;
   void Add(const Probes& other);
+  // Thousands of seeds may miss these cases, so each has a test of its own.
+  static const std::map<std::string, std::string>& TestsOfRareCases();
+  // Without those.
   std::vector<std::string> NeverHit(const SystemOptions& options) const;
   // A table of all.
   std::string ToString(uint64_t seeds) const;
