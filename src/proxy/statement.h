@@ -12,6 +12,7 @@
 #include "common/limits/feature_level.h"
 #include "common/runtime/budget.h"
 #include "common/runtime/executor.h"
+#include "proxy/proxy_session.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/name_changes.h"
 #include "proxy/route/routed_call.h"
@@ -28,25 +29,6 @@ namespace terrane::proxy {
 
 class PlanCollector;
 class Transactions;
-
-// The proxy's own session. It gives RetryIds to requests that have none, so that the proxy can repeat them without a
-// second effect. Thread-safe.
-class ProxySession {
- public:
-  // `session`: 16 random bytes.
-  explicit ProxySession(std::string session) : session_(std::move(session)) {}
-  // Returns the first one.
-  v1::RetryId Take(int64_t statements) {
-    v1::RetryId retry;
-    retry.set_session(session_);
-    retry.set_statement(next_.fetch_add(statements, std::memory_order_relaxed));
-    return retry;
-  }
-
- private:
-  const std::string session_;
-  std::atomic<int64_t> next_{0};
-};
 
 // Sends a request of the admin API to the metadata service, without checking rights. Never blocks. Request and response
 // must live until `done` is called, on any thread.

@@ -17,6 +17,7 @@
 #include "common/runtime/timer.h"
 #include "migration/transfer/read_samples.h"
 #include "shard/load_meter.h"
+#include "shard/open_sessions.h"
 #include "shard/state/applier.h"
 #include "shard/state/early_writes.h"
 #include "shard/state/latches.h"
@@ -48,6 +49,7 @@ struct Core {
   Proposer* proposer = nullptr;
   Latches* latches = nullptr;
   EarlyWrites* early_writes = nullptr;
+  OpenSessions* sessions = nullptr;
   Executor* executor = nullptr;            // runs requests
   CallCounter* writes_on_loops = nullptr;  // those that the log has answered, until their loop has continued them
   Timer* timer = nullptr;

@@ -80,7 +80,7 @@ absl::StatusOr<std::vector<CopyOnDisk>> CopiesOnDisk(const Database& database) {
     while (iterator.Valid()) {
       std::optional<CopyId> copy = CopyOfKey(iterator.key());
       if (!copy) return DataLoss(FamilyName(family), ": a key is too short to name a copy");
-      found[*copy] += EstimateRange(database, family, CopyRange(*copy));
+      if (*copy != kCopyOfShard) found[*copy] += EstimateRange(database, family, CopyRange(*copy));
       std::optional<std::string> end = CopyEnd(*copy);
       if (!end) break;
       iterator.Seek(*end);

@@ -23,6 +23,9 @@ class CopyReferenceTable;
 // So a thread that must not block can use them. Cursors also end with it among thousands of deleted keys.
 enum class Reach { kDisk, kMemory };
 
+// No chunk has this copy. Its retry records belong to the whole shard, and every view may read them.
+inline constexpr CopyId kCopyOfShard(0);
+
 // Prevents copies from being dropped while this object exists. A read takes it before it checks the ownership.
 // Otherwise the copy could be dropped while the read is paused, and documents would seem to be missing (trap T34).
 // Movable. Use it from one thread at a time.
@@ -37,7 +40,7 @@ class CopyReferences {
   static CopyReferences ForRetries();
 
   bool Holds(CopyId copy) const;
-  bool MayReadRetries(CopyId copy) const { return for_retries_ || Holds(copy); }
+  bool MayReadRetries(CopyId copy) const { return for_retries_ || copy == kCopyOfShard || Holds(copy); }
 
  private:
   friend class CopyReferenceTable;

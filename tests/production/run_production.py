@@ -37,6 +37,7 @@ import downgrade
 import driver_details
 import dumps
 import encrypted_backups
+import ended_records
 import expression_errors
 import failover_transactions
 import faults_table
@@ -156,6 +157,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "DamagedLoneNodeKeepsItsData": unequal_replicas.damaged_lone_node_keeps_its_data,
     "FoundersOfGrownGroupsStartFromTheirPeers": unequal_replicas.founders_of_grown_groups_start_from_their_peers,
     "UpgradeNamesAnOldLeader": unequal_replicas.upgrade_names_an_old_leader,
+    "LateWritesNeverRunTwice": ended_records.late_writes_never_run_twice,
+    "RetryRecordsDoNotGrowWithDocuments": ended_records.records_do_not_grow_with_documents,
     "BatchesOutlastKills": batches.outlast_kills,
     "BatchesBeginAnewAfterAMoveByHand": batches.begin_anew_after_a_move_by_hand,
     "FoldsOutlastKills": folds.outlast_kills,

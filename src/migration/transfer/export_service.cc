@@ -6,6 +6,7 @@
 #include "common/base/status.h"
 #include "common/runtime/executor.h"
 #include "migration/ownership/convert.h"
+#include "migration/ownership/session_marks.h"
 #include "migration/ownership/state_records.h"
 #include "migration/transfer/background.h"
 #include "migration/transfer/export_reader.h"
@@ -106,6 +107,16 @@ class ExportServiceImpl final : public ExportService, public v1::ShardExport::Ca
       };
       ReplayAll(options_.replay, picture.view, copy, add,
                 options_.samples->Take(FromProto(request->move()).id, copy, range));
+      return absl::OkStatus();
+    });
+  }
+
+  grpc::ServerUnaryReactor* ReadMarks(grpc::CallbackServerContext* context, const v1::ReadMarksRequest* request,
+                                      v1::MarksPage* response) override {
+    return rpc::RunBlocking(context, &oplog_, [=, this](const rpc::Call&) -> absl::Status {
+      TERRANE_ASSIGN_OR_RETURN(const Picture picture, Look(request->move(), CopyId(request->copy_id()),
+                                                           FromProto(request->range()), request->min_position()));
+      TERRANE_ASSIGN_OR_RETURN(*response, shard::ReadMarks(*picture.view, request->from()));
       return absl::OkStatus();
     });
   }

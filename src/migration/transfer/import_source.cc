@@ -105,6 +105,16 @@ class GrpcImportSource final : public ImportSource {
     return response;
   }
 
+  absl::StatusOr<v1::MarksPage> ReadMarks(const v1::ReadMarksRequest& request) override {
+    Running running(this, Kind::kBulk);
+    TERRANE_RETURN_IF_ERROR(running.status());
+    running.context()->set_deadline(std::chrono::system_clock::now() + patience_.next);
+    v1::MarksPage page;
+    const absl::Status status = rpc::FromGrpc(running.stub()->ReadMarks(running.context(), request, &page));
+    TERRANE_RETURN_IF_ERROR(absl::IsUnimplemented(status) ? status : running.Ended(status));
+    return page;
+  }
+
   void Interrupt() override {
     std::lock_guard lock(mutex_);
     interrupted_ = true;

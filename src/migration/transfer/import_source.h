@@ -47,6 +47,10 @@ class ImportSource {
     return absl::UnimplementedError("this source mirrors no reads");
   }
 
+  virtual absl::StatusOr<terrane::v1::MarksPage> ReadMarks(const terrane::v1::ReadMarksRequest&) {
+    return absl::UnimplementedError("this source has no marks");
+  }
+
   // Ends the running interruptible ReadOplog, or else the next one, with kCancelled.
   virtual void Interrupt() = 0;
   // Ends all running and later calls with kCancelled.

@@ -120,8 +120,9 @@ absl::Status LongScan::VisitChanges(const storage::ReadView& later, const Wanted
       change.set_retry(NameOfRetry(record));
       return visit(change);
     };
+    const BucketRule rule(entry.expired());
     for (const v1::KeyRange& bucket : entry.expired().buckets())
-      TERRANE_RETURN_IF_ERROR(VisitBucket(*view_, copy_, bucket, entry.expired().before_ms(), visit_expired));
+      TERRANE_RETURN_IF_ERROR(VisitBucket(*view_, copy_, bucket, rule, visit_expired));
   }
   return cursor->status();
 }

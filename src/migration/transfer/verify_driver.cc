@@ -12,6 +12,7 @@
 #include "migration/ownership/state_records.h"
 #include "migration/transfer/background.h"
 #include "migration/transfer/export_reader.h"
+#include "migration/transfer/import_marks.h"
 #include "migration/transfer/import_repair.h"
 #include "migration/transfer/peer_audit.h"
 #include "net/rpc/status.h"
@@ -188,6 +189,7 @@ absl::Status VerifyRun::Verify() {
     if (++rounds_ == kMaxRounds) return DataLoss("source and target still differ after ", kMaxRounds, " rounds");
   }
   TERRANE_ASSIGN_OR_RETURN(const OwnedChunk chunk, Chunk());
+  TERRANE_RETURN_IF_ERROR(ImportMarks(*host_, source_, chunk, options_.move));
   return AuditOthers(chunk);
 }
 

@@ -118,6 +118,8 @@ class Call {
     bool newest_names = false;  // without the metadata service, the collections that the proxy knows are all there are
     bool default_deadline = false;  // its reads wait longer for a shard that may come back
     bool unchanged_locks = false;   // a write that leaves its document as it is passes the locks of transactions
+    // Set: the client repeats no statement of its session before this one, so shards may forget them.
+    std::optional<int64_t> first_open;
   };
   Waivers& waivers() const { return waivers_; }
 

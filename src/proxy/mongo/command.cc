@@ -87,6 +87,7 @@ absl::Status Command::UseSession() {
     shared.sessions.Use(session, arguments.Document("lsid"), user(), transaction_number || transaction_id, began);
   if (transaction_id) return shared.sessions.Advance(session, {transaction_id->statement() >> kIndexBits}).status();
   if (!transaction_number) return absl::OkStatus();
+  call_->waivers().first_open = *transaction_number << kIndexBits;
   const Session::Arrival arrival{*transaction_number, peer.id, shared.proxy.routes->Get()->revision()};
   TERRANE_ASSIGN_OR_RETURN(sent_after, shared.sessions.Advance(session, arrival));
   return absl::OkStatus();

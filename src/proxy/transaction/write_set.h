@@ -65,6 +65,11 @@ class WriteSet {
   // The set then has exactly these of the collection. False: two of them have the same document, or the set has other changes.
   // They count at hybrid times that are `time_step` apart.
   bool SetOrder(CollectionId collection, uint64_t batch, uint32_t time_step, std::vector<OrderedWrite> writes);
+  // For the statements of SetOrder; as in ShardWriteRequest.
+  void NoteFirstOpen(std::string_view session, int64_t statement) {
+    first_open_.emplace().mutable_session()->assign(session);
+    first_open_->set_statement(statement);
+  }
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
   // For the same, from feature level 21 on, before Put. The commit will tell the shard where the document has gone. With
@@ -176,6 +181,7 @@ class WriteSet {
   bool replaced_ = false;
   uint64_t batch_ = 0;
   uint32_t longest_delay_ = 0;
+  std::optional<v1::RetryId> first_open_;
 };
 
 }  // namespace terrane::proxy

@@ -72,6 +72,7 @@ void WriteSet::AddTo(const routing::ChunkMap& map, const Piece& piece,
       if (const auto name = names_.find(collection); name != names_.end()) part.set_name_revision(name->second);
       if (collection == writer_.first) part.set_writer(writer_.second);
       part.set_longest_delay(longest_delay_);
+      if (first_open_) *part.mutable_first_open() = *first_open_;
       if (author_ && batch_ == 0) *part.mutable_author() = *author_;
     }
     AddToCommit(*entry, &*parts->rbegin());

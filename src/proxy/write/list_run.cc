@@ -31,7 +31,15 @@ class ListRun {
     const MonotonicTime now = context_.clock().Now();
     // If the client waits only a short time, the half of it.
     answer_by_ = now + std::min<MonotonicTime>(kTimeOfAList, (context_.deadline - now) / 2);
-    retry_ = list.retry ? *list.retry : context_.environment->session->Take(std::ssize(list.statements));
+    if (list.retry) {
+      retry_ = *list.retry;
+      if (context_.caller != nullptr) context_.first_open = context_.caller->waivers().first_open;
+    } else if (list.step) {  // its resume token has the id
+      retry_ = context_.environment->session->Take(std::ssize(list.statements));
+    } else {
+      retry_ = loan_.emplace(context_.environment->session, std::ssize(list.statements)).first();
+      context_.first_open = retry_.statement();
+    }
     if (list.keeps_records) context_.session = retry_.session();
     context_.durable = list.durable;
     context_.writer = list.writer;
@@ -360,6 +368,7 @@ class ListRun {
   const int64_t now_ms_ = context_.NowMs();
   const uint32_t feature_level_ = context_.Map()->feature_level();
   MonotonicTime answer_by_;
+  std::optional<ProxySession::Loan> loan_;
   v1::RetryId retry_;  // of the first statement
   size_t first_ = 0;   // the index of the window's first statement
   std::vector<Write> window_;

@@ -180,6 +180,8 @@ Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::
   const auto map = context.Map();
   const uint32_t time_step = map->feature_level() >= kVersion03Level ? TimeLane::StepFor(map->shards().size()) : 0;
   const auto set_order = [&](WriteSet& changes) {
+    if (context.first_open && map->feature_level() >= kVersion03Level)
+      changes.NoteFirstOpen(context.session, *context.first_open);
     return changes.SetOrder(context.collection->id, BatchOf(token.transaction()), time_step, std::move(ordered));
   };
   if (!own.attempt().WithChanges(set_order)) {

@@ -30,6 +30,7 @@ v1::RetryId WriteContext::RetryOf(const v1::WriteStatement& statement) const {
 
 ShardWrite::ShardWrite(const WriteContext& context) : ShardWrite(context.environment->calls, context.Scope()) {
   request.mutable_session()->assign(context.session);
+  request.set_first_open(context.first_open.value_or(0));
   request.set_durable(context.durable);
 }
 

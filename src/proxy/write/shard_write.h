@@ -17,7 +17,8 @@ using Counts = absl::StatusOr<v1::RetryRecord>;
 
 // What the statements of a list share.
 struct WriteContext : StatementContext {
-  std::string_view session;  // of their RetryIds; empty: they have none
+  std::string_view session;           // of their RetryIds; empty: they have none
+  std::optional<int64_t> first_open;  // as in ShardWriteRequest; nullopt: any statement may come again
   v1::Durability durable = v1::MAJORITY;
   bool is_repeatable = false;    // as in WriteRouting
   Revision sent_after{};         // as in WriteList

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/container/flat_hash_map.h"
 #include "common/base/strings.h"
 #include "common/limits/feature_level.h"
 #include "common/runtime/logging.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/retry_buckets.h"
+#include "migration/ownership/session_marks.h"
+#include "migration/ownership/state_records.h"
 #include "shard/oplog_times.h"
 
 namespace terrane::shard {
@@ -24,6 +27,50 @@ constexpr size_t kRecordsInABucket = 2048;
 // An entry that names retry records ends with either of these.
 constexpr int kRemovedPerEntry = 1000;
 constexpr size_t kRemovedBytes = 4 << 20;
+constexpr std::chrono::milliseconds kShortestEndingPause(2000);
+
+// The published digest of a chunk is old.
+int64_t RetriesIn(const storage::ReadView& view, const OwnedChunk& chunk) {
+  const auto record = view.GetState(ProgressRecord(chunk.copy, chunk.range.min)).value_or(std::nullopt);
+  v1::ChunkProgress progress;
+  return record && progress.ParseFromString(*record) ? progress.digest().retries().count() : chunk.digest.retries.count;
+}
+
+// Finds the records that their sessions have ended, and names those sessions in the next entry.
+class EndedRecords {
+ public:
+  // Without `sessions`, it finds none.
+  EndedRecords(OpenSessions* sessions, const storage::ReadView* view) : sessions_(sessions), view_(*view) {}
+
+  bool Add(const v1::RetryRecord& record, v1::ExpireRetries* entry) {
+    if (sessions_ == nullptr || !MayEndEarly(record)) return false;
+    const std::string& session = record.id().session();
+    const auto [known, is_new] = known_.try_emplace(session);
+    Session& open = known->second;
+    if (is_new) {
+      const int64_t marked = MarkOf(view_, session).value_or(v1::SessionMark()).first_open();
+      open.first = std::max(marked, sessions_->FirstOpen(session));
+    }
+    if (record.id().statement() >= open.first) return false;
+    if (open.place >= entry->first_open_size() || entry->first_open(open.place).session() != session) {
+      open.place = entry->first_open_size();
+      v1::RetryId& id = *entry->add_first_open();
+      id.set_session(session);
+      id.set_statement(open.first);
+    }
+    return true;
+  }
+
+ private:
+  struct Session {
+    int64_t first = 0;
+    int place = 0;  // in the last entry that has named it
+  };
+
+  OpenSessions* const sessions_;
+  const storage::ReadView& view_;
+  absl::flat_hash_map<std::string, Session> known_;
+};
 
 }  // namespace
 
@@ -82,20 +129,31 @@ bool Retention::HasMoreToExpire() const {
 size_t Retention::ExpireRetries(WallTime now) {
   if (!core_->proposer->ServingTerm().ok()) {
     walks_.clear();
+    endings_.clear();
+    core_->sessions->Forget(core_->clock->Now());
     return 0;
   }
   const int64_t now_ms = retry_time_.At(core_->clock->Now(), now, core_->proposer->LogWall()).count();
   const auto ownership = core_->applier->View();
   size_t removed = 0;
-  std::map<std::pair<CopyId, std::string>, Walk> walks;
+  std::map<ChunkName, Walk> walks;
+  std::map<ChunkName, Ending> endings;
+  const bool may_end = core_->proposer->Knows(kVersion03Level) && !core_->sessions->empty();
   NeededOutcomes outcomes(core_->list_prepared);
   for (const OwnedChunk* chunk : ownership->All()) {
     if (chunk->state != ChunkState::kOwned) continue;
     const std::pair key(chunk->copy, chunk->range.min);
-    if (now_ms >= walks_[key].next_ms) removed += ExpireIn(*chunk, now_ms, &outcomes);
-    walks[key] = std::move(walks_[key]);
+    Walk& walk = walks_[key];
+    Ending& ending = endings[key] = endings_[key];
+    if (now_ms >= walk.next_ms || (may_end && MayHaveEnded(*chunk, ending, now_ms))) {
+      removed += ExpireIn(*chunk, now_ms, &outcomes);
+      if (walk.resume.empty()) EndRound(now_ms, walk, &ending);
+    }
+    walks[key] = std::move(walk);
   }
   walks_ = std::move(walks);  // forgets chunks that are gone
+  endings_ = std::move(endings);
+  ExpireMarks(now_ms);
   if (core_->applier->dropped_records().HasExpired(now_ms)) {
     v1::ShardEntry entry;
     entry.mutable_expire_retries()->set_of_dropped(true);
@@ -103,6 +161,38 @@ size_t Retention::ExpireRetries(WallTime now) {
     core_->proposer->ProposeAndWait(std::move(entry), kEntryTimeout).IgnoreError();  // the next call tries again
   }
   return removed;
+}
+
+bool Retention::MayHaveEnded(const OwnedChunk& chunk, const Ending& ending, int64_t now_ms) const {
+  const int64_t records = RetriesIn(*core_->store->View(), chunk);
+  return records >= options_.least_retries_to_end + (now_ms >= ending.next_ms ? 0 : 2 * ending.kept);
+}
+
+void Retention::EndRound(int64_t now_ms, const Walk& walk, Ending* ending) const {
+  const int64_t longest_ms = core_->retry_lifetime.count() / kRoundsInALifetime;
+  ending->pause_ms = walk.removed >= walk.kept ? 0 : std::max(2 * ending->pause_ms, kShortestEndingPause.count());
+  ending->pause_ms = std::min(ending->pause_ms, longest_ms);
+  ending->next_ms = now_ms + ending->pause_ms;
+  ending->kept = walk.kept;
+}
+
+void Retention::ExpireMarks(int64_t now_ms) {
+  if (now_ms < next_marks_ms_) return;
+  next_marks_ms_ = now_ms + core_->retry_lifetime.count() / kRoundsInALifetime;
+  core_->sessions->Forget(core_->clock->Now() - core_->retry_lifetime);
+  absl::StatusOr<v1::MarksPage> page = v1::MarksPage();
+  do {
+    page = ReadMarks(*core_->store->View(), page->next());
+    if (!page.ok()) return;  // the store has reported it
+    v1::ShardEntry entry;
+    v1::ExpireRetries& expire = *entry.mutable_expire_retries();
+    expire.set_before_ms(now_ms);
+    for (const v1::SessionMark& mark : page->marks()) {
+      if (mark.expires_ms() < now_ms) *expire.add_marks() = mark;
+    }
+    // After a failure, the next round finds them again.
+    if (!expire.marks().empty() && !core_->proposer->ProposeAndWait(std::move(entry), kEntryTimeout).ok()) return;
+  } while (!page->next().empty());
 }
 
 size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes) {
@@ -126,6 +216,7 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcom
   size_t count = 0;         // of the records that `found` removes
   size_t bucket_until = 0;  // the last bucket takes records until so many are visited; 0: it is closed
   v1::RetryRecord record;
+  EndedRecords ended(core_->proposer->Knows(kVersion03Level) ? core_->sessions : nullptr, view->get());
   auto cursor = (*view)->Retries(chunk.copy, range);
   const auto close_bucket = [&] {
     if (std::exchange(bucket_until, 0) == 0) return;
@@ -138,7 +229,8 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcom
     const std::string_view bytes = cursor->record();
     visited_bytes += bytes.size();
     if (!record.ParseFromArray(bytes.data(), static_cast<int>(bytes.size()))) continue;
-    if (record.expires_ms() >= now_ms) {
+    if (record.expires_ms() >= now_ms && !ended.Add(record, &found)) {
+      ++walk.kept;
       walk.earliest_ms = std::min(walk.earliest_ms, record.expires_ms());
       continue;
     }
@@ -170,11 +262,11 @@ size_t Retention::ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcom
   }
   close_bucket();
   removed += Remove(chunk, now_ms, &found, count);
-  walk.has_removed = walk.has_removed || removed > 0;
+  walk.removed += static_cast<int64_t>(removed);
   // The next step begins with the first record that this one has not read. After the last record, a new round begins
   // when the next record can expire. Under steady writes that is at once, so it also lets a bucket fill.
   walk.resume = cursor->Valid() ? PlaceOfRetry(*cursor) : std::string();
-  const int64_t filled_ms = walk.has_removed ? walk.began_ms + core_->retry_lifetime.count() / kRoundsInALifetime : 0;
+  const int64_t filled_ms = walk.removed > 0 ? walk.began_ms + core_->retry_lifetime.count() / kRoundsInALifetime : 0;
   walk.next_ms = walk.resume.empty() ? std::max(walk.earliest_ms, filled_ms) : now_ms;
   return removed;
 }

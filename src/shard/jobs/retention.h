@@ -1,4 +1,4 @@
-// Removes what a shard no longer needs: old oplog entries and expired retry records.
+// Removes what a shard no longer needs: old oplog entries, and retry records that have expired or ended.
 #pragma once
 
 #include <chrono>
@@ -22,6 +22,8 @@ struct RetentionOptions {
   // How many retry records of a chunk are read in one step, and how many bytes of them.
   size_t retries_per_step = 20000;
   size_t retry_bytes_per_step = 64 << 20;
+  // A chunk with fewer retry records is not searched for those that their sessions have ended.
+  int64_t least_retries_to_end = 256;
   // Whether the wall time may decide which oplog entries are too old. Null: always.
   std::function<bool()> clock_is_sure = nullptr;
 };
@@ -39,7 +41,8 @@ class Retention {
   // `now`. `now` must have been compared with other clocks, so that a wrong clock removes nothing (trap T44). Only the
   // leader of the owner does this; the target of a move gets the removals through the oplog (trap T23: two copies must
   // not expire records on their own). Returns how many were removed. Cheap for chunks in which nothing can have
-  // expired. The outcome of a transaction stays while another shard may need it.
+  // expired. The outcome of a transaction stays while another shard may need it. From feature level 21 on, it also removes the
+  // records that their sessions have ended, and the marks that have expired.
   size_t ExpireRetries(WallTime now);
   // Whether the last ExpireRetries stopped in the middle of a chunk. Then call it again at once: each write leaves a
   // record, so under many writes single steps would never catch up.
@@ -48,13 +51,26 @@ class Retention {
  private:
   // Where the search in a chunk's records stands. It goes through them again and again.
   struct Walk {
-    std::string resume;        // position of the next record to read (PlaceOf); "": from the beginning
-    int64_t next_ms = 0;       // wall clock: nothing expires before this time
-    int64_t began_ms = 0;      // this round
-    int64_t earliest_ms = 0;   // when the first of the records expires that this round has kept
-    bool has_removed = false;  // in this round
+    std::string resume;       // position of the next record to read (PlaceOf); "": from the beginning
+    int64_t next_ms = 0;      // wall clock: nothing expires before this time
+    int64_t began_ms = 0;     // this round
+    int64_t earliest_ms = 0;  // when the first of the records expires that this round has kept
+    int64_t kept = 0;         // this field and the next: records in this round
+    int64_t removed = 0;
   };
 
+  // When a chunk is searched for ended records again: after a pause, or when its records have doubled. The pause grows while the
+  // searches find little.
+  struct Ending {
+    int64_t pause_ms = 0;
+    int64_t next_ms = 0;
+    int64_t kept = 0;  // by the last round
+  };
+  using ChunkName = std::pair<CopyId, std::string>;  // with range.min
+
+  bool MayHaveEnded(const OwnedChunk& chunk, const Ending& ending, int64_t now_ms) const;
+  void EndRound(int64_t now_ms, const Walk& walk, Ending* ending) const;
+  void ExpireMarks(int64_t now_ms);
   size_t ExpireIn(const OwnedChunk& chunk, int64_t now_ms, NeededOutcomes* outcomes);
   size_t Remove(const OwnedChunk& chunk, int64_t now_ms, terrane::v1::ExpireRetries* found, size_t count);
 
@@ -62,8 +78,10 @@ class Retention {
   const RetentionOptions options_;
   AgingTime oplog_time_{options_.oplog_age};
   AgingTime retry_time_{core_->retry_lifetime};
-  Position applied_;                                      // at the last TrimOplog
-  std::map<std::pair<CopyId, std::string>, Walk> walks_;  // by copy and range.min
+  Position applied_;  // at the last TrimOplog
+  std::map<ChunkName, Walk> walks_;
+  std::map<ChunkName, Ending> endings_;
+  int64_t next_marks_ms_ = 0;  // wall clock
 };
 
 // Returns the position of the cursor's record, for use as the minimum of a range that begins with this record. Records

@@ -6,6 +6,7 @@
 #include "cluster/routing/range_proto.h"
 #include "common/base/status.h"
 #include "document/builder.h"
+#include "migration/ownership/session_marks.h"
 #include "shard/read/first_match.h"
 #include "shard/read/read_path.h"
 #include "shard/read/request_query.h"
@@ -22,6 +23,7 @@ absl::Status FindChangedBefore(const SearchedRanges& ranges, const v1::RetryId& 
   std::set<CopyId> seen;
   for (const SearchedRange& range : ranges) {
     if (range.view == nullptr || !seen.insert(range.copy).second) continue;
+    TERRANE_RETURN_IF_ERROR(CheckNotEnded(*range.view, retry.session(), retry.statement()));
     TERRANE_ASSIGN_OR_RETURN(const auto records,
                              range.view->FindRetry({&range.copy, 1}, retry.session(), retry.statement()));
     const auto found = std::ranges::find_if_not(records, IsBareOutcome, &storage::FoundRetry::record);

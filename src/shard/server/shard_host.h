@@ -83,6 +83,7 @@ class ShardHost {
   std::unique_ptr<Executor> executor_;  // null: a given one
   std::unique_ptr<Latches> latches_;
   EarlyWrites early_writes_{[this] { HurryLog(); }};
+  OpenSessions sessions_;
   Core core_;
   std::unique_ptr<ReadPath> reads_;
   std::unique_ptr<WritePath> writes_;

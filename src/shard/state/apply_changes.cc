@@ -6,6 +6,7 @@
 #include "common/base/status.h"
 #include "document/builder.h"
 #include "migration/ownership/convert.h"
+#include "migration/ownership/session_marks.h"
 #include "shard/state/applier.h"
 #include "shard/state/name_fence.h"
 #include "shard/state/write_gate.h"
@@ -116,13 +117,16 @@ absl::Status Applier::ApplyImportBatch(Position position, v1::ShardEntry* entry,
     if (chunk != nullptr) oplog.set_collection_id(chunk->collection.value());
     TERRANE_RETURN_IF_ERROR(ComputeNow(position, changes));
     WriteChanges(changes);
+    NewMarks marks;
     for (const ChangeEffect& effect : changes) {
+      marks.AddIfEnded(*effect.change, effect.session, effect.statement);
       // Change streams leave these changes out, and a later move begins after them. Only a LongScan reads them, for the
       // names of the records.
       if (!effect.change->document().empty() && feature_level() >= kVersion02Level)
         effect.change->set_document(document::Builder().Finish());
       oplog.add_changes()->Swap(effect.change);
     }
+    TERRANE_RETURN_IF_ERROR(marks.Store(batch_.get()));
     if (oplog.changes_size() > 0) {
       oplog.set_hybrid_time(entry->hybrid_time());
       oplog.set_copy_id(import->copy_id());

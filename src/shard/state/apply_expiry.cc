@@ -1,10 +1,11 @@
-// Removes retry records that have expired. An entry names a bucket only by its keys and its time, so each replica finds the
-// records itself. So do the readers of the oplog, except for the target of a move, which gets their names.
+// Removes retry records that have expired or ended. An entry names a bucket only by its keys and its rule, so each replica finds
+// the records itself. So do the readers of the oplog, except for the target of a move, which gets their names.
 #include <utility>
 #include <vector>
 
 #include "common/base/status.h"
 #include "migration/ownership/retry_buckets.h"
+#include "migration/ownership/session_marks.h"
 #include "shard/state/applier.h"
 
 namespace terrane::shard {
@@ -35,6 +36,18 @@ void AddExpired(CopyId copy, std::string_view shard_key, std::string_view id, co
   one.effect.difference.SubtractRetry(shard_key, id, stored);
 }
 
+absl::Status ApplyMarks(const v1::ExpireRetries& expire, storage::ApplyBatch* batch) {
+  NewMarks marks;
+  for (const v1::SessionMark& mark : expire.marks()) {
+    if (mark.expires_ms() < expire.before_ms()) {
+      TERRANE_RETURN_IF_ERROR(RemoveMarkIfExpired(mark.session(), expire.before_ms(), batch));
+    } else {
+      marks.Add(mark.session(), mark.first_open(), mark.expires_ms());
+    }
+  }
+  return marks.Store(batch);
+}
+
 }  // namespace
 
 absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entry, replication::ApplyResult* result) {
@@ -45,13 +58,16 @@ absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entr
     for (const CopyId dropped : dropped_records_.TakeExpired(expire.before_ms(), batch_.get()))
       ownership_.DropRecordsOf(dropped);
   }
+  TERRANE_RETURN_IF_ERROR(ApplyMarks(expire, batch_.get()));
   if (ownership_.OfCopy(copy).empty()) return absl::OkStatus();
   const bool needs_names = !ownership_.pins().empty();
   v1::OplogEntry oplog;
+  NewMarks marks;
   const auto remove = [&](std::vector<Expired>* found, bool is_named) {
     for (Expired& one : *found) {
       one.effect.change = &one.change;
       WriteChanges({&one.effect, 1});
+      marks.AddIfEnded(one.change, one.effect.session, one.effect.statement);
       if (is_named) oplog.add_changes()->Swap(&one.change);
     }
   };
@@ -61,18 +77,21 @@ absl::Status Applier::ApplyExpireRetries(Position position, v1::ShardEntry* entr
     TERRANE_ASSIGN_OR_RETURN(const auto view, store_->View(copy));
     std::vector<std::vector<Expired>> found(static_cast<size_t>(expire.buckets_size()));
     std::vector<absl::Status> statuses(found.size());
+    const BucketRule rule(expire);
     HandOverWork(store_->ApplyHelpers(), found.size(), cores_, [&](size_t i) {
-      statuses[i] = VisitBucket(*view, copy, expire.buckets(static_cast<int>(i)), expire.before_ms(),
-                                [&](const storage::RetryCursor& cursor, const v1::RetryRecord& record) {
-                                  if (MayRemoveAt(ownership_, copy, cursor.shard_key()))
-                                    AddExpired(copy, cursor.shard_key(), cursor.id(), record, cursor.record(),
-                                               needs_names, &found[i]);
-                                  return absl::OkStatus();
-                                });
+      const auto add = [&](const storage::RetryCursor& cursor, const v1::RetryRecord& record) {
+        if (!MayRemoveAt(ownership_, copy, cursor.shard_key())) return absl::OkStatus();
+        AddExpired(copy, cursor.shard_key(), cursor.id(), record, cursor.record(), needs_names, &found[i]);
+        if (!rule.HasExpired(record)) found[i].back().change.set_ended_until_ms(record.expires_ms());
+        return absl::OkStatus();
+      };
+      statuses[i] = VisitBucket(*view, copy, expire.buckets(static_cast<int>(i)), rule, add);
     });
     for (const absl::Status& status : statuses) TERRANE_RETURN_IF_ERROR(status);
     for (std::vector<Expired>& of_bucket : found) remove(&of_bucket, needs_names);
+    TERRANE_RETURN_IF_ERROR(marks.Store(batch_.get()));
     if (!needs_names) {
+      oplog.mutable_expired()->mutable_first_open()->Swap(expire.mutable_first_open());
       oplog.mutable_expired()->set_before_ms(expire.before_ms());
       oplog.mutable_expired()->mutable_buckets()->Swap(expire.mutable_buckets());
     }

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
 #include "document/key_encoding.h"
+#include "migration/ownership/session_marks.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -19,7 +20,7 @@ constexpr std::string_view kSessionOfMark = "records are left";
 
 class RetriesToCarry {
  public:
-  explicit RetriesToCarry(bool may_leave) : may_leave_(may_leave) {}
+  RetriesToCarry(bool may_leave, int64_t left_until_ms) : may_leave_(may_leave), left_until_ms_(left_until_ms) {}
 
   absl::Status Add(v1::RetryRecord record) {
     record.clear_left_behind();
@@ -71,7 +72,7 @@ class RetriesToCarry {
   size_t answer_bytes_ = 0;
   size_t of_one_ = 0;
   size_t of_many_ = 0;
-  int64_t left_until_ms_ = 0;
+  int64_t left_until_ms_;
 };
 
 }  // namespace
@@ -80,7 +81,9 @@ absl::StatusOr<std::vector<v1::RetryRecord>> CarriedRetries(const storage::ReadV
                                                             const v1::Change& document, uint32_t feature_level) {
   const std::string place = document.shard_key() + document.id();
   const auto cursor = view.Retries(copy, {place, document::PrefixEnd(place)});
-  RetriesToCarry carried(/*may_leave=*/feature_level >= kVersion03Level);
+  // The marks of sessions may stand for records of this document, and stay behind.
+  TERRANE_ASSIGN_OR_RETURN(const int64_t marked_until_ms, ExpiryOfAllMarks(view));
+  RetriesToCarry carried(/*may_leave=*/feature_level >= kVersion03Level, marked_until_ms);
   for (; cursor->Valid(); cursor->Next()) {
     if (view.reach() != storage::Reach::kDisk) return NeedsWorker();
     v1::RetryRecord record;

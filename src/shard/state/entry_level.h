@@ -113,9 +113,13 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kDropCopy:
       return entry.drop_copy().retries_until_ms() != 0 ? kVersion03Level : kFirstFeatureLevel;
     case Entry::kExpireRetries:
-      if (entry.expire_retries().of_dropped()) return kVersion03Level;
+      if (entry.expire_retries().of_dropped() || !entry.expire_retries().first_open().empty() ||
+          !entry.expire_retries().marks().empty())
+        return kVersion03Level;
       return entry.expire_retries().buckets().empty() ? kFirstFeatureLevel : kVersion02Level;
     case Entry::kImportBatch:
+      if (std::ranges::any_of(entry.import_batch().changes(), &terrane::v1::Change::ended_until_ms))
+        return kVersion03Level;
       return HasPatches(entry.import_batch()) ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kIngestSegment:
       return entry.ingest_segment().has_restored_after() ? kVersion02Level : kFirstFeatureLevel;

@@ -100,7 +100,10 @@ class OverlaidView final : public storage::ReadView {
     return widened.Save().SerializeAsString();
   }
 
-  Found GetRetry(CopyId, std::string_view, std::string_view, std::string_view, int64_t) const override {
+  Found GetRetry(CopyId copy, std::string_view shard_key, std::string_view id, std::string_view session,
+                 int64_t statement) const override {
+    if (finds_retries_ && copy == storage::kCopyOfShard)
+      return below_->GetRetry(copy, shard_key, id, session, statement);
     return std::nullopt;
   }
   absl::StatusOr<std::vector<storage::FoundRetry>> FindRetry(std::span<const CopyId> copies, std::string_view session,

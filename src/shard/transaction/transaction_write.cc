@@ -4,6 +4,7 @@
 
 #include "common/base/error_kind.h"
 #include "common/limits/transaction_limits.h"
+#include "migration/ownership/session_marks.h"
 #include "net/rpc/transaction_errors.h"
 #include "shard/read/copy_schema.h"
 #include "shard/state/entry_level.h"
@@ -101,6 +102,11 @@ absl::Status TransactionWrite::CheckPart(const v1::WriteEntry& part) const {
     for (const v1::Change& change : part.changes())
       TERRANE_RETURN_IF_ERROR(CheckNotPrepared(core_, DocumentLatch(route.copy, change.shard_key(), change.id())));
     view = core_.store->View(route.copy, call_.reach()).value_or(nullptr);
+  }
+  if (const v1::RetryId& open = part.first_open(); view != nullptr && !open.session().empty()) {
+    core_.sessions->Note(open.session(), open.statement(), core_.clock->Now());
+    const absl::Status is_open = CheckNotEnded(*view, open.session(), open.statement());
+    if (!is_open.ok()) return absl::IsFailedPrecondition(is_open) ? rpc::WriteConflict(MessageOf(is_open)) : is_open;
   }
   const auto ownership = core_.applier->View();
   const LockHolder holder = LockHolder::Of(changes_.transaction);
@@ -206,6 +212,7 @@ TransactionWrite::Parts TransactionWrite::LoggedParts() const {
   for (v1::WriteEntry& part : parts) {
     part.clear_validated_revision();
     part.clear_entries_revision();
+    part.clear_first_open();
   }
   if (!AreOrderedWrites(parts)) return parts;
   v1::RetryRecord expiry;

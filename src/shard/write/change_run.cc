@@ -7,6 +7,7 @@
 #include "cluster/routing/statement_keys.h"
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
+#include "migration/ownership/session_marks.h"
 #include "net/rpc/status.h"
 #include "net/rpc/transaction_errors.h"
 #include "shard/state/carried_retries.h"
@@ -197,6 +198,9 @@ absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, 
                                                      WaitingGroups::Group* sharing) {
   TERRANE_ASSIGN_OR_RETURN(const Ground ground, Stand());
   const storage::ReadView& view = *ground.view;
+  // The statements of a request belong to one write, so they end together.
+  const int64_t number = std::ranges::min_element(request_.statements(), {}, &v1::WriteStatement::number)->number();
+  TERRANE_RETURN_IF_ERROR(CheckNotEnded(view, request_.session(), number));
   TERRANE_RETURN_IF_ERROR(Look(view, targets));
   TERRANE_RETURN_IF_ERROR(Prefetch(view, targets));
   const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
@@ -441,7 +445,7 @@ void ChangeRun::AddChangesOf(const storage::ReadView& view, const Target& own, D
   std::erase_if(*waiting, [&](const WaitingGroups::Waiter& other) {
     const RetryId id(other.run->request_.session(), other.target->statement->number());
     if (drafting->draft.bytes() > kMostSharedBytes || !other.run->call_.Check(*core_.clock).ok() ||
-        (!id.first.empty() && std::ranges::count(added, id) > 0))
+        (!id.first.empty() && std::ranges::count(added, id) > 0) || !CheckNotEnded(view, id.first, id.second).ok())
       return false;
     other.target->is_done = other.run->Decide(view, other.target, drafting).value_or(false) && other.target->entry;
     if (!other.target->is_done) return false;

@@ -11,6 +11,7 @@
 #include "cluster/routing/retry_records.h"
 #include "common/base/status.h"
 #include "migration/ownership/convert.h"
+#include "migration/ownership/session_marks.h"
 #include "net/rpc/status.h"
 #include "shard/write/write_path.h"
 
@@ -59,6 +60,7 @@ class RecordSearch {
     for (const v1::FindRecordsRequest::Statement& statement : request_.statements()) {
       TERRANE_RETURN_IF_ERROR(call_.Check(*core_.clock));
       if (undecided.contains(statement.number())) return RecordsMayStillCome("it is committing");
+      TERRANE_RETURN_IF_ERROR(CheckNotEnded(*view, request_.session(), statement.number()));
       best_.Clear();
       worth_ = routing::RecordWorth::kNone;
       TERRANE_RETURN_IF_ERROR(statement.has_named() ? SearchByKey(*view, statement)

@@ -2,15 +2,33 @@
 
 #include <algorithm>
 #include <chrono>
+#include <functional>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "cluster/routing/retry_records.h"
 #include "common/base/status.h"
+#include "migration/ownership/session_marks.h"
 #include "shard/jobs/retention.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
+namespace {
+
+// A mark stands for records that are gone, whatever their collection was.
+absl::Status VisitMarks(const storage::ReadView& view, absl::FunctionRef<void(std::string_view, int64_t)> visit) {
+  v1::MarksPage page;
+  do {
+    TERRANE_ASSIGN_OR_RETURN(page, ReadMarks(view, page.next()));
+    for (const v1::SessionMark& mark : page.marks()) {
+      if (mark.first_open() > 0) visit(mark.session(), mark.first_open() - 1);
+    }
+  } while (!page.next().empty());
+  return absl::OkStatus();
+}
+
+}  // namespace
 
 struct SessionLists::Scan {
   static constexpr int kRecordsInAStep = 20'000;
@@ -46,14 +64,18 @@ struct SessionLists::Scan {
       std::erase_if(read,
                     [&](const auto& one) { return one.first.first == place.copy && place.range.Contains(one.second); });
       read[{place.copy, place.range.min}] = place.range;
+      has_marks = false;
     }
+    if (!has_marks) TERRANE_RETURN_IF_ERROR(VisitMarks(view, std::bind_front(&Scan::Add, this)));
+    has_marks = true;
     return true;
   }
 
   absl::flat_hash_map<uint64_t, int64_t> last_numbers;
   std::map<std::pair<CopyId, std::string>, KeyRange> read;
   RecordPlace begun;
-  std::string resume;  // in `begun`
+  std::string resume;      // in `begun`
+  bool has_marks = false;  // as they were after the last place was read
 };
 
 absl::Status DescribeSessions(const storage::ReadView& view, std::vector<CopyId> copies, const v1::PlaceOfRecord& from,
@@ -62,18 +84,20 @@ absl::Status DescribeSessions(const storage::ReadView& view, std::vector<CopyId>
   std::erase_if(copies, [&from](CopyId copy) { return copy.value() < from.copy_id(); });
   std::ranges::sort(copies);
   absl::flat_hash_map<uint64_t, int64_t> last_numbers;
+  const auto add = [&last_numbers](std::string_view session, int64_t number) {
+    int64_t& last = last_numbers[routing::NameOfSession(session)];
+    last = std::max(last, number);
+  };
   int left = kRecordsInAPage;
   for (auto copy = copies.begin(); copy != copies.end() && !response->has_next_record(); ++copy) {
     const auto cursor = view.Retries(*copy, {copy->value() == from.copy_id() ? from.key() : "", std::nullopt});
-    for (; cursor->Valid() && left > 0; cursor->Next(), --left) {
-      int64_t& last = last_numbers[routing::NameOfSession(cursor->session())];
-      last = std::max(last, cursor->statement());
-    }
+    for (; cursor->Valid() && left > 0; cursor->Next(), --left) add(cursor->session(), cursor->statement());
     TERRANE_RETURN_IF_ERROR(cursor->status());
     if (!cursor->Valid()) continue;
     response->mutable_next_record()->set_copy_id(copy->value());
     response->mutable_next_record()->set_key(PlaceOfRetry(*cursor));
   }
+  if (!copies.empty() && !response->has_next_record()) TERRANE_RETURN_IF_ERROR(VisitMarks(view, add));
   for (const auto& [name, last] : last_numbers) {
     response->mutable_dropped_sessions()->add_names(name);
     response->mutable_dropped_sessions()->add_last_numbers(last);

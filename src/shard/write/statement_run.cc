@@ -7,6 +7,7 @@
 
 #include "cluster/routing/statement_keys.h"
 #include "common/base/status.h"
+#include "migration/ownership/session_marks.h"
 #include "net/rpc/part_status.h"
 #include "shard/read/first_match.h"
 #include "shard/retry_records.h"
@@ -208,6 +209,7 @@ class ChunkStatements : public ChangeRun {
   absl::Status FindEarlierChange(const storage::ReadView& view, Target* target) const {
     if (request_.session().empty()) return absl::OkStatus();
     const v1::WriteStatement& statement = *target->statement;
+    TERRANE_RETURN_IF_ERROR(CheckNotEnded(view, request_.session(), statement.number()));
     const CopyId copies[] = {copy()};
     TERRANE_ASSIGN_OR_RETURN(const auto records, view.FindRetry(copies, request_.session(), statement.number()));
     for (const storage::FoundRetry& found : records) {

@@ -80,7 +80,7 @@ std::span<const ErrorRow> ErrorTable() {
       {Code::kClientMetadataCannotBeMutated, "ClientMetadataCannotBeMutated"},
       {Code::kInvalidIndexSpecificationOption, "InvalidIndexSpecificationOption"},
       {Code::kQueryFeatureNotAllowed, "QueryFeatureNotAllowed", {Kind::kMisplacedExpression}},
-      {Code::kTransactionTooOld, "TransactionTooOld"},
+      {Code::kTransactionTooOld, "TransactionTooOld", {Detail::WRITE_TOO_OLD}},
       {Code::kCursorKilled, "CursorKilled"},
       {Code::kNotImplemented, "NotImplemented", {Detail::NOT_SUPPORTED, General::kUnimplemented}},
       {Code::kSnapshotTooOld, "SnapshotTooOld"},

@@ -1,0 +1,51 @@
+#include "shard/open_sessions.h"
+
+#include <algorithm>
+
+#include "common/base/crc32c.h"
+
+namespace terrane::shard {
+
+OpenSessions::Part& OpenSessions::PartOf(std::string_view session) {
+  return parts_[Crc32c(session) % parts_.size()];
+}
+
+OpenSessions::Name OpenSessions::NameOf(std::string_view session) {
+  Name name{};
+  session.copy(name.data(), name.size());
+  return name;
+}
+
+void OpenSessions::Note(std::string_view session, int64_t first_open, MonotonicTime now) {
+  if (first_open <= 0 || session.size() != sizeof(Name)) return;
+  Part& part = PartOf(session);
+  const Name name = NameOf(session);
+  const MutexLock lock(part.mutex);
+  if (part.sessions.size() >= kMost / parts_.size() && !part.sessions.contains(name)) return;
+  Open& open = part.sessions[name];
+  open = {std::max(open.first, first_open), now};
+}
+
+int64_t OpenSessions::FirstOpen(std::string_view session) {
+  if (session.size() != sizeof(Name)) return 0;
+  Part& part = PartOf(session);
+  const MutexLock lock(part.mutex);
+  const auto found = part.sessions.find(NameOf(session));
+  return found == part.sessions.end() ? 0 : found->second.first;
+}
+
+void OpenSessions::Forget(MonotonicTime before) {
+  for (Part& part : parts_) {
+    const MutexLock lock(part.mutex);
+    absl::erase_if(part.sessions, [before](const auto& session) { return session.second.noted < before; });
+  }
+}
+
+bool OpenSessions::empty() {
+  return std::ranges::all_of(parts_, [](Part& part) {
+    const MutexLock lock(part.mutex);
+    return part.sessions.empty();
+  });
+}
+
+}  // namespace terrane::shard
