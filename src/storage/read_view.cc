@@ -180,6 +180,12 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
                            shared_from_this());
   }
 
+  std::unique_ptr<IndexCursor> ScanIndex(CopyId copy, uint32_t index) const override {
+    Check(copy);
+    return MakeIndexCursor(copy, index, Iterate(Family::kIndexes, IndexRange(copy, index, KeyRange()), true),
+                           shared_from_this());
+  }
+
   absl::StatusOr<std::vector<std::string>> Sample(CopyId copy, const KeyRange& range,
                                                   const SampleWish& wish) const override {
     Check(copy);
@@ -226,7 +232,7 @@ class ReadViewImpl : public ReadView, public std::enable_shared_from_this<ReadVi
     // Moves and digests read what is stored, whatever is remembered about it.
     std::optional<Gaps::Moment> moment;
     if (family == Family::kDocuments && !for_scan) moment = documents_moment_;
-    if (family == Family::kIndexes) moment = indexes_moment_;
+    if (family == Family::kIndexes && !for_scan) moment = indexes_moment_;
     return std::make_unique<RangeIterator>(*database_, family, std::move(range), options, backward, moment);
   }
 

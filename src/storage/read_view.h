@@ -203,6 +203,10 @@ class ReadView {
   // The entries whose values lie in the range.
   virtual std::unique_ptr<IndexCursor> IndexEntries(CopyId copy, uint32_t index, const KeyRange& values,
                                                     bool backward = false) const = 0;
+  // All entries. It reads ahead, and does not fill the cache.
+  virtual std::unique_ptr<IndexCursor> ScanIndex(CopyId copy, uint32_t index) const {
+    return IndexEntries(copy, index, KeyRange());
+  }
 
   // Different documents of the range in random order, each with about the same chance. None: scan the range instead.
   virtual absl::StatusOr<std::vector<std::string>> Sample(CopyId, const KeyRange&, const SampleWish&) const {

@@ -27,7 +27,7 @@ absl::Status IndexProof::Open() {
   if (const absl::Status added = await_files_ ? await_files_(copy_) : absl::OkStatus(); !added.ok())
     problem_ = StrCat("a file of the index could not be added: ", MessageOf(added));
   TERRANE_ASSIGN_OR_RETURN(view_, store_->View(copy_));
-  stored_ = view_->IndexEntries(copy_, prefix_, KeyRange());
+  stored_ = view_->ScanIndex(copy_, prefix_);
   if (passed_) stored_->SeekAfter(passed_->values(), passed_->shard_key(), passed_->id());
   return absl::OkStatus();
 }
