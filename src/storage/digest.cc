@@ -16,7 +16,7 @@ constexpr uint64_t kDocumentSeed = 0x7465727261446f63;  // "terraDoc"
 constexpr uint64_t kRetrySeed = 0x7465727261526574;     // "terraRet"
 // Records up to this size are copied to the stack and hashed in one call. That takes half as long as the streaming
 // interface.
-constexpr size_t kInlineBytes = 1024;
+constexpr size_t kInlineBytes = 4096;
 
 void StoreLength(size_t length, char* out) {
   for (int i = 0; i < 4; ++i) out[i] = static_cast<char>(length >> (8 * i));
