@@ -65,6 +65,20 @@ uint64_t PassingBytesOf(const Database& database) {
   return bytes - std::min(bytes, FileBytesOf(database));
 }
 
+bool HasSnapshotBefore(const Database& database, uint64_t sequence) {
+  uint64_t snapshot = 0;
+  database.db()->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &snapshot);
+  return snapshot != 0 && snapshot < sequence;
+}
+
+void AwaitOlderViews(const Database& database, const CompactWish& wish) {
+  const uint64_t sequence = database.db()->GetLatestSequenceNumber();
+  const auto end = std::chrono::steady_clock::now() + wish.patience;
+  while (HasSnapshotBefore(database, sequence) && std::chrono::steady_clock::now() < end &&
+         !(wish.cancelled && wish.cancelled()))
+    std::this_thread::sleep_for(kAfterConflict);
+}
+
 // Moves the files of a family down to the last level, where deletions meet what they delete.
 class FamilyCompaction {
  public:
@@ -163,11 +177,7 @@ class FamilyCompaction {
     return absl::OkStatus();
   }
 
-  bool HasOlderSnapshot() const {
-    uint64_t snapshot = 0;
-    database_.db()->GetIntProperty(rocksdb::DB::Properties::kOldestSnapshotSequence, &snapshot);
-    return snapshot != 0 && snapshot < began_;
-  }
+  bool HasOlderSnapshot() const { return HasSnapshotBefore(database_, began_); }
 
   absl::Status CheckRoom(uint64_t input_bytes) const {
     const uint64_t needed = Needed(input_bytes);
@@ -241,6 +251,7 @@ absl::StatusOr<CompactResult> CompactDatabase(const Database& database, const St
     if (documents || is_worth(content.bytes(), live * mean)) families.push_back(family);
   }
   if (families.empty()) return CompactResult();
+  AwaitOlderViews(database, wish);
   TERRANE_RETURN_IF_ERROR(database.Flush("flushing before a compaction"));
   const uint64_t before = FileBytesOf(database);
   absl::Status status;

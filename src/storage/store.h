@@ -116,6 +116,8 @@ struct CompactWish {
   uint64_t documents = 0;
   uint64_t document_bytes = 0;
   std::function<bool()> cancelled;  // asked between steps; may be null
+  // Older views keep deleted data. It waits so long for their end.
+  std::chrono::milliseconds patience{0};
 };
 struct CompactResult {
   bool worked = false;

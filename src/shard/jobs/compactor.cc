@@ -7,12 +7,15 @@
 #include "common/base/units.h"
 #include "common/runtime/logging.h"
 #include "migration/ownership/state_records.h"
+#include "shard/jobs/chunk_check.h"
 
 namespace terrane::shard {
 
 absl::StatusOr<storage::CompactResult> CompactStore(const Core& core, uint64_t least_percent,
                                                     std::function<bool()> cancelled) {
   storage::CompactWish wish{.least_percent = least_percent, .cancelled = std::move(cancelled)};
+  // An operator's compaction comes only once, and the background check may hold a view.
+  if (least_percent == 0) wish.patience = ChunkCheckOptions().view_lasts * 5 / 4;
   TERRANE_ASSIGN_OR_RETURN(const Ownership ownership, LoadOwnership(*core.store->View()));
   for (const OwnedChunk* chunk : ownership.All()) {
     wish.documents += static_cast<uint64_t>(chunk->digest.documents.count);
