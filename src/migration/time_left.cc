@@ -1,7 +1,6 @@
 #include "migration/time_left.h"
 
 #include <algorithm>
-#include <ranges>
 
 namespace terrane::migration {
 namespace {
@@ -26,7 +25,8 @@ BatchSums SumsOf(std::span<const MoveWork> batch, uint32_t turns) {
   double sized = 0;
   double rated = 0;
   double copied = 0;
-  for (const MoveWork& move : std::views::reverse(batch)) {
+  for (size_t i = batch.size(); i > 0; --i) {
+    const MoveWork& move = batch[i - 1];
     sized += move.bytes > 0 ? 1 : 0;
     sums.usual_bytes += move.bytes;
     copied += move.copied_bytes;
