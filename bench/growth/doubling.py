@@ -6,9 +6,7 @@ CPU time and written bytes are what exceeds those of the requests.
 """
 import argparse
 import contextlib
-import json
 import os
-import re
 import shutil
 import statistics
 import subprocess
@@ -16,22 +14,14 @@ import sys
 import tempfile
 import time
 from pathlib import Path
-from typing import Any, NamedTuple
 
-import pymongo
+from shop import INTERVAL, Figure, Interval, Shop, cpu_seconds, report, written_gb
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/production"))
 from nodes_of_test import Node, driver  # noqa: E402
 from site_of_test import Site  # noqa: E402
 
-INTERVAL = 5  # seconds
 CALM = 6  # intervals without work; a fold may begin a little after the last move
-INDEXES: list[Any] = ["email", "total", [("customer", 1), ("created", -1)], [("status", 1), ("created", -1)]]
-
-
-class Interval(NamedTuple):
-    p99_ms: float  # of the slowest kind of request
-    errors: int
 
 
 def stored_gb(node: Node) -> float:
@@ -53,42 +43,36 @@ def plain_copy_rate(node: Node, copy: Path) -> float:
 class Doubling:
     def __init__(self, site: Site, options: argparse.Namespace) -> None:
         self._site, self._options = site, options
-        self._orders = round(options.gigabytes * 1000) * 1000
         self._nodes: list[Node] = []
+        self._pinned: list[tuple[str, ...]] = [(), ()]
+        if options.saturated:
+            cores = [str(core) for core in sorted(os.sched_getaffinity(0))]
+            self._pinned = [("taskset", "-c", ",".join(half)) for half in (cores[:len(cores) // 2], cores[len(cores) // 2:])]
         self.first = self.add_node()
+        self._shop = Shop(options.load, self.first.mongo_address, options.gigabytes, self._pinned[1])
 
     def add_node(self, *flags: str) -> Node:
-        cache = f"{max(self._orders // 10_000, 64)}MiB"
-        self._nodes.append(Node(self._site, f"n{len(self._nodes) + 1}", "--cache", cache, *flags).start())
+        cache = f"{max(round(100 * self._options.gigabytes), 64)}MiB"
+        self._nodes.append(Node(self._site, f"n{len(self._nodes) + 1}", "--cache", cache, *flags).start(self._pinned[len(self._nodes)]))
         return self._nodes[-1]
 
-    def _send(self, kind: str, clients: int, seconds: int, pause_ms: int) -> "subprocess.Popen[bytes]":
-        words = [self._options.load, f"mongodb://{self.first.mongo_address}/", kind, clients, seconds, self._orders, pause_ms]
-        return subprocess.Popen(list(map(str, words)), stdout=subprocess.PIPE)
-
     def fill(self) -> None:
-        self.first.run("settings", "set", "balancer.chunk_mb", str(max(self._orders // 10_000, 1)))
+        self.first.run("settings", "set", "balancer.chunk_mb", str(max(round(100 * self._options.gigabytes), 1)))
         self.first.run("settings", "set", "balancer.fold_after_seconds", "0")
-        client = driver(self._site, self.first)
-        if self._options.key == "hashed":
-            client.admin.command("shardCollection", "shop.orders", key={"_id": "hashed"})
-        assert json.loads(self._send("load", 3, 36_000, 0).communicate()[0])["errors"] == 0
-        client.shop.orders.create_indexes([pymongo.IndexModel(key) for key in INDEXES])
+        self._shop.fill(driver(self._site, self.first), self._options.key == "hashed")
 
     def interval(self) -> Interval:
-        if self._options.quiet:
-            time.sleep(INTERVAL)
-            return Interval(0, 0)
-        running = [self._send(kind, self._options.clients, INTERVAL, self._options.pause) for kind in ("read", "read-email", "update")]
-        results = [json.loads(one.communicate()[0]) for one in running]
-        return Interval(max(one["p99_ms"] for one in results), sum(one["errors"] for one in results))
+        if self._options.saturated:
+            return self._shop.interval(clients=4 * len(os.sched_getaffinity(0)), pause_ms=0)
+        if not self._options.quiet:
+            return self._shop.interval(self._options.clients, self._options.pause)
+        time.sleep(INTERVAL)
+        return Interval(0, 0, 0)
 
     def used(self) -> tuple[float, float]:
         """CPU seconds and written GB of all nodes."""
         pids = [node.process.pid for node in self._nodes]
-        written = (re.findall(r"^write_bytes: (\d+)", Path(f"/proc/{pid}/io").read_text(), re.M)[0] for pid in pids)
-        # As clock_getcpuclockid(3).
-        return sum(time.clock_gettime(~pid << 3 | 2) for pid in pids), sum(map(int, written)) / 1e9
+        return sum(map(cpu_seconds, pids)), sum(map(written_gb, pids))
 
     def moved_gb(self) -> float:
         return sum(int(shard["bytes"]) for shard in self.first.ask("balancer", "status")["shards"] if shard["name"] == "s2") / 1e9
@@ -96,10 +80,10 @@ class Doubling:
     def is_done(self, stored_before: float) -> bool:
         moved = self.moved_gb()
         is_freed = stored_before - stored_gb(self.first) > 0.7 * moved
-        return moved > 0.45 * self._orders / 1e6 and is_freed and not self.first.status().get("active_migrations", True)
+        return moved > 0.45 * self._shop.orders / 1e6 and is_freed and not self.first.status().get("active_migrations", True)
 
 
-def measure(site: Site, options: argparse.Namespace) -> list[tuple[bool, str]]:
+def measure(site: Site, options: argparse.Namespace) -> list[Figure]:
     doubling = Doubling(site, options)
     doubling.fill()
     for _ in range(CALM):
@@ -122,7 +106,10 @@ def measure(site: Site, options: argparse.Namespace) -> list[tuple[bool, str]]:
     cpu, written = ((new - old - rate * seconds) / moved for old, new, rate in zip(before, doubling.used(), usual))
     rate, errors = 1000 * moved / took, sum(one.errors for one in intervals)
     p99 = statistics.quantiles([one.p99_ms for one in intervals], n=10)[-1]
-    return [(calm == CALM and errors == 0, f"the shards are {'even' if calm == CALM else 'not even'} after {took:.0f} s; {errors} errors"),
+    ended = (calm == CALM and errors == 0, f"the shards are {'even' if calm == CALM else 'not even'} after {took:.0f} s; {errors} errors")
+    if options.saturated:
+        return [ended, (rate >= 30, f"{rate:.0f} MB/s, while requests kept the first node's cores {usual[0]:.2f} s busy in each second")]
+    return [ended,
             (rate >= (90 if options.quiet else 60), f"{rate:.0f} MB/s; a plain copy reaches {limit:.0f}"),
             (cpu <= 20, f"{cpu:.0f} CPU seconds for each moved GB"),
             (written <= 2, f"{written:.1f} GB written for each moved GB"),
@@ -137,16 +124,18 @@ def main() -> None:
     parser.add_argument("--key", choices=["hashed", "none"], default="hashed", help="none: the balancer must spread the collection")
     parser.add_argument("--clients", type=int, default=2, help="for each of the three kinds of request")
     parser.add_argument("--pause", type=int, default=10, help="milliseconds between the requests of a client")
-    parser.add_argument("--quiet", action="store_true", help="without requests")
+    load = parser.add_mutually_exclusive_group()
+    load.add_argument("--quiet", action="store_true", help="without requests")
+    load.add_argument("--saturated", action="store_true", help="the first node gets half of the cores, and requests without pauses")
     options = parser.parse_args()
+    if options.saturated and len(os.sched_getaffinity(0)) < 2:
+        parser.error("--saturated needs two cores")
     if shutil.disk_usage(tempfile.gettempdir()).free < 2.5e9 * options.gigabytes:
         parser.error(f"--gigabytes: {tempfile.gettempdir()} needs {2.5 * options.gigabytes:g} GB of free space")
     with contextlib.ExitStack() as ends:
         work = Path(ends.enter_context(tempfile.TemporaryDirectory(prefix="terrane-doubling-")))
         figures = measure(Site(options.terrane.resolve(), work, work, ends), options)
-    for holds, text in figures:
-        print("ok    " if holds else "MISSED", text)
-    sys.exit(not all(holds for holds, _ in figures))
+    sys.exit(report(figures))
 
 
 if __name__ == "__main__":
