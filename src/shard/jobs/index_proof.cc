@@ -24,8 +24,11 @@ void IndexProof::Rest() {
 
 absl::Status IndexProof::Open() {
   if (stored_ != nullptr) return absl::OkStatus();
-  if (const absl::Status added = await_files_ ? await_files_(copy_) : absl::OkStatus(); !added.ok())
-    problem_ = StrCat("a file of the index could not be added: ", MessageOf(added));
+  // Later on, the pending files are those of the next index.
+  if (await_files_ && !std::exchange(has_awaited_, true)) {
+    if (const absl::Status added = await_files_(copy_); !added.ok())
+      problem_ = StrCat("a file of the index could not be added: ", MessageOf(added));
+  }
   TERRANE_ASSIGN_OR_RETURN(view_, store_->View(copy_));
   stored_ = view_->ScanIndex(copy_, prefix_);
   if (passed_) stored_->SeekAfter(passed_->values(), passed_->shard_key(), passed_->id());
@@ -73,6 +76,7 @@ absl::Status IndexProof::EndComparison(const Ownership& ownership, const EntryPl
   if (stored_->Valid() && EntryAt(*stored_) == last) TERRANE_RETURN_IF_ERROR(Excuse(ownership, last, "have a wrong"));
   Pass(last);
   Rest();
+  has_awaited_ = false;
   return absl::OkStatus();
 }
 

@@ -64,6 +64,7 @@ class IndexProof {
   std::shared_ptr<const storage::ReadView> view_;
   std::unique_ptr<storage::IndexCursor> stored_;
   std::optional<terrane::v1::IndexPlace> passed_;  // a new cursor begins after it
+  bool has_awaited_ = false;                       // the files that the comparison or the sum reads
   bool has_compared_ = false;
   bool has_summed_ = false;
   storage::Digest sum_;  // of the sorted entries that were compared, and the stored ones after them

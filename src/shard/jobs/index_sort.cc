@@ -1,10 +1,13 @@
 #include "shard/jobs/index_sort.h"
 
 #include <algorithm>
+#include <atomic>
 #include <cstring>
+#include <span>
 #include <thread>
 #include <utility>
 
+#include "absl/cleanup/cleanup.h"
 #include "common/base/status.h"
 #include "common/base/units.h"
 #include "common/runtime/side_by_side.h"
@@ -114,11 +117,10 @@ absl::StatusOr<IndexSort::Step> IndexSort::Advance(const Ownership& ownership, c
     if (target.findings.problem.empty()) target.findings.problem = target.proof.problem();
     if (target.now != nullptr && !target.findings.problem.empty()) return StepFor(target, v1::IndexBuildStep::FAIL);
   }
-  absl::StatusOr<Step> step = Step();
-  if (is_scanned_) {
-    step = WriteFiles(ownership, worked);
-  } else if (absl::Status scanned = Scan(ownership, worked); !scanned.ok()) {
-    step = std::move(scanned);
+  absl::StatusOr<Step> step = OpenStep();
+  if (step.ok() && !*step) {
+    const absl::Status status = is_scanned_ ? WriteFiles(ownership, worked) : Scan(ownership, worked);
+    step = status.ok() ? OpenStep() : status;
   }
   if (!absl::IsResourceExhausted(step.status())) return step;
   heap_.clear();
@@ -182,55 +184,73 @@ void IndexSort::CollectFindings() {
   }
 }
 
-absl::StatusOr<IndexSort::Step> IndexSort::Prove(const Ownership& ownership, const Worked& worked) {
-  Target& target = targets_[current_];
-  IndexProof& proof = target.proof;
-  if (!proof.has_compared())
-    TERRANE_RETURN_IF_ERROR(proof.EndComparison(ownership, EntryAt(target.now->record.done())));
-  if (!proof.has_summed()) {
-    TERRANE_ASSIGN_OR_RETURN(const size_t bytes, proof.Sum(kProvedForOneCopied * options_.slice_bytes));
-    TERRANE_RETURN_IF_ERROR(Report(worked, bytes / kProvedForOneCopied));
+absl::StatusOr<IndexSort::Step> IndexSort::OpenStep() const {
+  for (const Target& target : targets_) {
+    if (target.now == nullptr) continue;
+    const EntryPlace done = EntryAt(target.now->record.done());
+    if (target.last_file && done < EntryAt(target.last_file->last())) {
+      if (done != EntryAt(target.last_file->after())) return Aborted("an earlier sort has added a file meanwhile");
+      return target.last_file;
+    }
+    if (!target.proof.has_summed() || !target.proof.problem().empty()) continue;
+    if (!target.proof.Fits(target.findings.sum))
+      return Aborted("the files differ from the sort, so a new sort will compare their entries one by one");
+    return StepFor(target, v1::IndexBuildStep::END_INGEST);
   }
-  if (!proof.has_summed() || !proof.problem().empty()) return Step();
-  if (!proof.Fits(target.findings.sum))
-    return Aborted("the files differ from the sort, so a new sort will compare their entries one by one");
-  return StepFor(target, v1::IndexBuildStep::END_INGEST);
+  return Step();
 }
 
-absl::StatusOr<IndexSort::Step> IndexSort::WriteFiles(const Ownership& ownership, const Worked& worked) {
-  Target& target = targets_[current_];
-  if (target.now == nullptr) {
-    merged_ = {};
-  } else if (target.last_file && EntryAt(target.now->record.done()) < EntryAt(target.last_file->last())) {
-    if (EntryAt(target.now->record.done()) != EntryAt(target.last_file->after()))
-      return Aborted("an earlier sort has added a file meanwhile");
-    return target.last_file;
-  }
-  if (merged_.files.empty() && !HasEntryOfCurrent()) {
-    if (target.now != nullptr) return Prove(ownership, worked);
-    ++current_;
-    return Step();
-  }
-  const Merged ready = std::exchange(merged_, {});
-  if (target.now != nullptr) merged_.after = ready.files.empty() ? target.now->record.done() : ready.last;
+absl::Status IndexSort::Prove(const Ownership& ownership, const Worked& worked, Target* target) const {
+  IndexProof& proof = target->proof;
+  if (!proof.has_compared())
+    TERRANE_RETURN_IF_ERROR(proof.EndComparison(ownership, EntryAt(target->now->record.done())));
+  TERRANE_ASSIGN_OR_RETURN(const size_t bytes, proof.Sum(kProvedForOneCopied * options_.slice_bytes));
+  return Report(worked, bytes / kProvedForOneCopied);
+}
+
+absl::Status IndexSort::WriteFiles(const Ownership& ownership, const Worked& worked) {
+  Merged ready = std::exchange(merged_, {});
+  Target& written = targets_[ready.target];
+  if (written.now == nullptr) ready.files.clear();
   if (!ready.files.empty()) {
-    if (EntryAt(target.now->record.done()) != EntryAt(ready.after))
+    if (EntryAt(written.now->record.done()) != EntryAt(ready.after))
       return Aborted("an earlier sort has added a file meanwhile");
     TERRANE_RETURN_IF_ERROR(CheckRoom(ready.files.size() * ready.files.front().size()));
   }
+  current_ = heap_.empty() ? targets_.size() : heap_.front()->entry().index;
+  if (!heap_.empty() && targets_[current_].now != nullptr) {
+    merged_.target = current_;
+    const bool continues = !ready.files.empty() && ready.target == current_;
+    merged_.after = continues ? ready.last : targets_[current_].now->record.done();
+  }
+  std::vector<Target*> unproved;
+  for (Target& target : std::span(targets_).first(ready.files.empty() ? current_ : ready.target)) {
+    if (target.now != nullptr && !target.proof.has_summed()) unproved.push_back(&target);
+  }
   std::vector<storage::BuiltSegment> built(ready.files.size());
-  TERRANE_RETURN_IF_ERROR(SideBySide(built.size() + (HasEntryOfCurrent() ? 1 : 0), [&](size_t i) -> absl::Status {
+  const size_t first_proof = built.size() + (heap_.empty() ? 0 : 1);
+  // The proofs take the threads that are free, until the files are written and the next entries are merged.
+  std::atomic<size_t> awaited = first_proof;
+  TERRANE_RETURN_IF_ERROR(SideBySide(first_proof + unproved.size(), [&](size_t i) -> absl::Status {
+    if (i >= first_proof) {
+      Target* const target = unproved[i - first_proof];
+      do {
+        TERRANE_RETURN_IF_ERROR(Prove(ownership, worked, target));
+      } while (awaited > 0 && !target->proof.has_summed());
+      return absl::OkStatus();
+    }
+    const absl::Cleanup end = [&] { --awaited; };
     if (i == built.size()) return Merge(ownership, worked, &merged_);
-    TERRANE_ASSIGN_OR_RETURN(built[i], WriteFile(target, ready.files[i], worked));
+    TERRANE_ASSIGN_OR_RETURN(built[i], WriteFile(written, ready.files[i], worked));
     return absl::OkStatus();
   }));
-  if (built.empty()) return Step();
-  v1::IndexBuildStep& step = target.last_file.emplace(StepFor(target, v1::IndexBuildStep::INGEST));
+  if (built.empty()) return absl::OkStatus();
+  v1::IndexBuildStep& step = written.last_file.emplace(StepFor(written, v1::IndexBuildStep::INGEST));
   for (const storage::BuiltSegment& segment : built) {
     for (const storage::SegmentFile& file : segment.files) storage::ToProto(file, step.add_files());
   }
   *step.mutable_last() = ready.last;
-  return target.last_file;
+  return absl::OkStatus();
 }
 
 absl::Status IndexSort::Merge(const Ownership& ownership, const Worked& worked, Merged* merged) {

@@ -5,7 +5,7 @@
 // moment, and each other entry has a side record. So a new leader sorts again, and continues after the last file.
 //
 // With helpers, several scans read the pieces of a large copy side by side. Then one thread merges their entries, while others
-// write the files for the entries before. Each index ends with its proof.
+// write the files for the entries before, and prove the indexes before.
 #pragma once
 
 #include <functional>
@@ -72,6 +72,7 @@ class IndexSort {
   };
   // Successive entries of one index, for the files of one step.
   struct Merged {
+    size_t target = 0;
     std::vector<std::string> files;  // each has records of the sorter, with their sizes before them
     terrane::v1::IndexPlace after;
     terrane::v1::IndexPlace last;
@@ -84,9 +85,12 @@ class IndexSort {
   absl::Status BeginScans();
   absl::Status Scan(const Ownership& ownership, const Worked& worked);
   void CollectFindings();
-  absl::StatusOr<Step> WriteFiles(const Ownership& ownership, const Worked& worked);
-  // When all entries of the current target are in the store.
-  absl::StatusOr<Step> Prove(const Ownership& ownership, const Worked& worked);
+  // The first step that is ready and not applied yet.
+  absl::StatusOr<Step> OpenStep() const;
+  // A round of work after the scan. REQUIRES: no step is open.
+  absl::Status WriteFiles(const Ownership& ownership, const Worked& worked);
+  // Reads a slice, when all entries of the target are in the store.
+  absl::Status Prove(const Ownership& ownership, const Worked& worked, Target* target) const;
   // Takes the next entries of the current target. Those up to `merged->after` are in the index already.
   absl::Status Merge(const Ownership& ownership, const Worked& worked, Merged* merged);
   absl::StatusOr<storage::BuiltSegment> WriteFile(const Target& target, std::string_view records,
@@ -106,7 +110,7 @@ class IndexSort {
   int64_t passed_ = 0;  // entries
 
   std::vector<storage::EntrySorter*> heap_;  // those with entries left; the one with the least is in front
-  size_t current_ = 0;                       // the target whose entries come next
+  size_t current_ = 0;                       // the target whose entries come next, if any are left
   Merged merged_;                            // and not written yet
 };
 
