@@ -5,6 +5,7 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cstdint>
 #include <fstream>
 #include <future>
@@ -12,6 +13,7 @@
 #include <utility>
 
 #include "common/base/clock.h"
+#include "common/runtime/machine_cores.h"
 
 namespace terrane::shard {
 namespace {
@@ -63,6 +65,11 @@ void ChoosePolicy() {
 }
 
 }  // namespace
+
+int ThreadsOfOneJob() {
+  const int cores = CoresForThisProcess();
+  return std::clamp(cores / 4, std::min(cores, 2), 8);
+}
 
 void YieldToRequests() {
   if (!SetPolicy(SCHED_BATCH)) setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)), Scheduling().nice);

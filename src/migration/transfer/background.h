@@ -3,6 +3,9 @@
 
 namespace terrane::shard {
 
+// How many threads work side by side for one move, or for one sort of indexes.
+int ThreadsOfOneJob();
+
 // Lowers the priority of the calling thread for the rest of its life. Cheap to call again. Do not call it on a thread
 // that a switch waits for (reading the oplog, fencing, completing): on a busy machine it would wait for the very
 // requests that wait for the switch.

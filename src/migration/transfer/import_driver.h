@@ -24,7 +24,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "common/base/rate_limiter.h"
-#include "common/runtime/machine_cores.h"
+#include "migration/transfer/background.h"
 #include "migration/transfer/import_host.h"
 #include "migration/transfer/import_segments.h"
 #include "migration/transfer/import_source.h"
@@ -39,8 +39,7 @@ class ImportDriver {
  public:
   struct Options {
     int64_t segment_bytes = 32 << 20;
-    int streams =
-        std::clamp(CoresForThisProcess() / 4, 1, 8);  // of one move; each keeps about two cores of both shards busy
+    int streams = ThreadsOfOneJob();  // of one move
     int64_t verify_range_bytes = 8 << 20;
     std::chrono::milliseconds poll_wait{500};
     // Segments wait for compaction while level 0 of the store has more files than this; otherwise it fills up (trap

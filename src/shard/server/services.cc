@@ -7,7 +7,7 @@
 
 #include "cluster/health/process_reports.h"
 #include "common/base/status.h"
-#include "common/runtime/machine_cores.h"
+#include "migration/transfer/background.h"
 #include "migration/transfer/file_service.h"
 #include "shard/server/admin_service.h"
 #include "shard/server/backup_service.h"
@@ -71,8 +71,7 @@ void Services::MakeServices(std::function<std::string()> waiting) {
   if (options.listener == nullptr) loops_ = std::make_unique<frames::Loops>("shard-loop", rpc::LoopsOfServer());
   IndexStepOptions builds;
   builds.sort.memory = std::min<size_t>(builds.sort.memory, options.store_memory.write_buffer_bytes);
-  const int cores = CoresForThisProcess();
-  builds.sort.threads = static_cast<size_t>(std::clamp(cores / 4, std::min(cores, 2), 8));
+  builds.sort.threads = static_cast<size_t>(ThreadsOfOneJob());
   indexes_ = std::make_unique<IndexBuilder>(core, builds, hold);
   services_.push_back(MakeMoveService(core, splitter_.get(), uses_.transfers->imports(), &executors.steps,
                                       &executors.slow, indexes_.get(), uses_.pool));
