@@ -146,7 +146,7 @@ const std::vector<Setting>& Settings() {
       {kWriteConcernSetting, "majority", "The w of drivers that name none: majority, or 1 to 5.", CheckWriteConcern},
       {kWriteTimeoutSetting, "0", "The wtimeout of drivers that name no w. 0: none.", CheckNumber<0, INT32_MAX>},
       {migration::kAddedLatencySetting, StrCat(kUsual.added_latency_ms),
-       "How many ms moves may add to the 99th percentile of requests, 0 to 60000.", CheckNumber<0, 60'000>},
+       "How many ms moves may add to the 99th percentile of reads, and of writes, 0 to 60000.", CheckNumber<0, 60'000>},
       {migration::kGiveUpSetting, StrCat(kUsual.give_up.count()),
        "After how many seconds without an answer a move gives up a shard, 1 to 86400.", CheckNumber<1, 86'400>},
       {migration::kGovernorSetting, "on", "Whether moves slow down when they delay requests, on or off.", CheckOnOrOff},

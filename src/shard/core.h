@@ -15,6 +15,7 @@
 #include "common/runtime/executor.h"
 #include "common/runtime/scheduler.h"
 #include "common/runtime/timer.h"
+#include "migration/transfer/added_latency.h"
 #include "migration/transfer/read_samples.h"
 #include "shard/load_meter.h"
 #include "shard/open_sessions.h"
@@ -36,7 +37,7 @@ struct OperationCounts {
   std::atomic<uint64_t> reads{0};
   std::atomic<uint64_t> writes{0};
   Histogram foreground_us;  // recent durations of requests for documents
-  Histogram paced_us;       // the same, for the pacer of moves
+  RequestLatencies paced;   // the same, for the pacer of moves
   ReadSamples samples;
   LoadMeter load;
 };

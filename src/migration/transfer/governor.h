@@ -5,10 +5,9 @@
 // its own effect, and does not blame the moves for a busy hour.
 #pragma once
 
-#include <cstdint>
 #include <string_view>
 
-#include "common/base/histogram.h"
+#include "migration/transfer/added_latency.h"
 
 namespace terrane::shard {
 
@@ -16,8 +15,8 @@ class Governor {
  public:
   // About one second.
   struct Cycle {
-    const Histogram* quiet_us = nullptr;  // requests that have ended during the pause
-    const Histogram* busy_us = nullptr;   // and while the moves were working
+    const RequestLatencies* quiet = nullptr;  // requests that have ended during the pause
+    const RequestLatencies* busy = nullptr;   // and while the moves were working
     double seconds = 1;
     double mb_per_s = 0;  // that the moves have reached
     bool replicas_lag = false;
@@ -25,7 +24,7 @@ class Governor {
     bool space_is_low = false;
   };
   struct Goal {
-    double extra_us = 0;  // that the moves may add to the 99th percentile
+    double extra_us = 0;  // that the moves may add to the 99th percentile of reads, and to that of writes
     double least_mb_per_s = 0;
   };
 
@@ -34,21 +33,16 @@ class Governor {
   // For all moves together; 0: no limit.
   double mb_per_s() const { return budget_; }
   // Whether the next cycle should end with a pause.
-  bool wants_pause() const { return wants_pause_; }
+  bool wants_pause() const { return reads_.wants_pause() || writes_.wants_pause(); }
   // For people; empty: the budget does not hold the moves back.
   std::string_view reason() const { return reason_; }
 
  private:
-  // The part of the allowed delay that the moves cause. Above 1, they miss the goal. 1: it is not known yet.
-  double Delay(const Cycle& cycle, double extra_us);
-
   double budget_ = 0;
-  bool wants_pause_ = false;
   bool has_slowed_down_ = false;  // until then, the budget may double in a cycle
   std::string_view reason_;
-  // Moving averages of a high percentile; 0: not measured yet.
-  double quiet_us_ = 0;
-  double busy_us_ = 0;
+  AddedLatency reads_;
+  AddedLatency writes_;
 };
 
 }  // namespace terrane::shard

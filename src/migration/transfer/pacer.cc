@@ -37,7 +37,7 @@ bool SleepUntil(MonotonicTime until, const std::function<bool()>& stopped) {
   return true;
 }
 
-Pacer::Pacer(Histogram* latencies, std::function<Health()> health)
+Pacer::Pacer(RequestLatencies* latencies, std::function<Health()> health)
     : latencies_(*latencies), health_(std::move(health)) {
   last_pace_.set_least_mb_per_s(kUsualLeastMbPerSecond);
   last_pace_.set_least_mb_per_s_per_core(kUsualLeastMbPerSecondOfCore);
@@ -50,7 +50,7 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
   const bool was_pausing = std::exchange(pausing_, pausing && !rested);
   if (!was_pausing || rested) {
     if (!pausing && !rested && now - began_ < kCycle + kPause) return;
-    busy_us_.Merge(latencies_);
+    busy_.Merge(latencies_);
     latencies_.Reset();
     if (pausing_) return;
   } else if (pausing) {
@@ -61,10 +61,10 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
   needs_relief_ = core_use_.AreRequestsShortOfCores(now) || last_health_.disk_fills;
   if (pace.urgent()) {
     latencies_.Reset();
-    busy_us_.Reset();
+    busy_.Reset();
   }
-  governor_.Update({.quiet_us = &latencies_,
-                    .busy_us = &busy_us_,
+  governor_.Update({.quiet = &latencies_,
+                    .busy = &busy_,
                     .seconds = seconds,
                     .mb_per_s = static_cast<double>(bytes_) / 1e6 / seconds,
                     .replicas_lag = last_health_.replicas_lag,
@@ -72,7 +72,7 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
                     .space_is_low = last_health_.space_is_low && imports_},
                    {.extra_us = 1000 * pace.added_latency_ms(), .least_mb_per_s = LeastRateOf(pace)});
   latencies_.Reset();
-  busy_us_.Reset();
+  busy_.Reset();
   began_ = now;
   bytes_ = 0;
   imports_ = false;

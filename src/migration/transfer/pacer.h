@@ -7,7 +7,6 @@
 #include <string_view>
 
 #include "common/base/clock.h"
-#include "common/base/histogram.h"
 #include "common/base/mutex.h"
 #include "common/base/rate_limiter.h"
 #include "migration/transfer/core_use.h"
@@ -36,7 +35,7 @@ class Pacer {
   static constexpr int64_t kHashedForOneCopied = 2;
 
   // `latencies` gets the durations of all requests; this object resets it. `health` is called once a second.
-  Pacer(Histogram* latencies, std::function<Health()> health);
+  Pacer(RequestLatencies* latencies, std::function<Health()> health);
 
   // Call it after each small piece of work, on a thread whose priority may be lowered (background.h). Returns why it is slowed down, for people; empty: it is not.
   std::string_view Pace(int64_t bytes, Side side, const terrane::v1::MovePace& pace,
@@ -52,7 +51,7 @@ class Pacer {
   void Measure(MonotonicTime now, bool pausing, const terrane::v1::MovePace& pace)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
-  Histogram& latencies_;
+  RequestLatencies& latencies_;
   const std::function<Health()> health_;
 
   std::atomic<bool> needs_relief_{false};
@@ -68,7 +67,7 @@ class Pacer {
   bool imports_ ABSL_GUARDED_BY(mutex_) = false;
   bool pausing_ ABSL_GUARDED_BY(mutex_) = false;
   MonotonicTime last_work_ ABSL_GUARDED_BY(mutex_){0};
-  Histogram busy_us_ ABSL_GUARDED_BY(mutex_);
+  RequestLatencies busy_ ABSL_GUARDED_BY(mutex_);
   CoreUse core_use_ ABSL_GUARDED_BY(mutex_);
 };
 

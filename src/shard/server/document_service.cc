@@ -44,12 +44,14 @@ bool ChangesPage(const Request& request) {
   return std::is_same_v<Request, v1::ShardModifyManyRequest>;
 }
 
+template <typename Path, typename Request>
+constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
+
 // Returns true if the request is a write that must wait for compactions. It then runs later.
 template <typename Path, typename Method, typename Request, typename Response>
 bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& call, const Request* request,
                Response* response, const DoneCallback& done) {
-  constexpr bool kWrites = std::is_same_v<Path, WritePath> || std::is_same_v<Request, v1::ShardCommitRequest>;
-  if (!kWrites || !core.brake->IsOn()) return false;
+  if (!kWrites<Path, Request> || !core.brake->IsOn()) return false;
   // With what a write stores beyond its request, roughly.
   const size_t bytes = request->ByteSizeLong() + (ChangesPage(*request) ? 256 << 10 : 512);
   const std::chrono::nanoseconds delay = core.brake->Admit(bytes, core.clock->Now());
@@ -59,11 +61,13 @@ bool IsDelayed(const Core& core, Path* path, Method method, const rpc::Call& cal
 }
 
 // Records how long the request took since `begin`.
+template <typename Path, typename Request>
 DoneCallback Measured(const Core& core, MonotonicTime begin, DoneCallback done) {
   return [&core, begin, done = std::move(done)](absl::Status status) {
     const auto lasted = std::chrono::duration_cast<std::chrono::microseconds>(core.clock->Now() - begin);
     core.counts->foreground_us.Record(static_cast<uint64_t>(lasted.count()));
-    core.counts->paced_us.Record(static_cast<uint64_t>(lasted.count()));
+    RequestLatencies& paced = core.counts->paced;
+    (kWrites<Path, Request> ? paced.writes_us : paced.reads_us).Record(static_cast<uint64_t>(lasted.count()));
     done(std::move(status));
   };
 }
@@ -120,7 +124,7 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
     } else {
       return rpc::RunUnary(context, core_.executor,
                            [=, this, begin = core_.clock->Now()](const rpc::Call& call, rpc::Done done) {
-                             DoneCallback measured = Measured(core_, begin, std::move(done));
+                             DoneCallback measured = Measured<Path, Request>(core_, begin, std::move(done));
                              if (IsDelayed(core_, path, method, call, request, response, measured)) return;
                              (path->*method)(StateOf(call, *request), request, response, std::move(measured));
                            });
@@ -194,7 +198,7 @@ void ServeInFrames(const Core* core, Path* path, void (Path::*method)(State, con
         if constexpr (kRunsAtOnce<Request>) {
           (path->*method)(CallState(), request, response, std::move(done));
         } else {
-          DoneCallback measured = Measured(*core, core->clock->Now(), std::move(done));
+          DoneCallback measured = Measured<Path, Request>(*core, core->clock->Now(), std::move(done));
           if (IsDelayed(*core, path, method, call, request, response, measured)) return;
           if (MayRunHere(*request)) return RunHere(*core, path, method, call, request, response, std::move(measured));
           RunLater(*core, path, method, call, request, response, std::move(measured));

@@ -45,7 +45,7 @@ void Transfers::MakeImports(const LocalReplica* replica, rpc::ChannelPool* pool)
     return files_->HoldOnMajority(move, copy, files, cancelled);
   };
   options.host.peers = [replica] { return replica->ConnectPeers(); };
-  pacer_ = std::make_unique<Pacer>(&host->core().counts->paced_us, [host] { return HealthOf(host->core()); });
+  pacer_ = std::make_unique<Pacer>(&host->core().counts->paced, [host] { return HealthOf(host->core()); });
   store_ = &host->store();
   store_->PaceRemovals([pacer = pacer_.get()](int64_t bytes, const std::function<bool()>& stopped) {
     YieldToRequests();

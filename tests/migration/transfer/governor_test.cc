@@ -19,18 +19,24 @@ struct ModelledShard {
   double us_per_mb = 0;
   bool space_is_low = false;
   double extra_us = 0;
+  int write_every = 3;
+  int delayed_write_every = 0;  // 0: the moves delay all requests
 
   void Run(Governor* governor, int seconds) const {
     for (int second = 0; second < seconds; ++second) {
       const double rate = governor->mb_per_s() == 0 ? kFullSpeed : std::min(kFullSpeed, governor->mb_per_s());
-      Histogram quiet;
-      Histogram busy;
+      const double delay_us = std::max(0.0, rate - free_mb_per_s) * us_per_mb;
+      RequestLatencies quiet;
+      RequestLatencies busy;
       for (int i = 0; i < requests; ++i) {
-        const bool paused = governor->wants_pause() && i % 8 == 0;
-        (paused ? quiet : busy)
-            .Record(static_cast<uint64_t>(usual_us + (paused ? 0 : std::max(0.0, rate - free_mb_per_s) * us_per_mb)));
+        const bool paused = governor->wants_pause() && 8 * i < requests;
+        const bool writes = i % write_every == 0;
+        const bool suffers = !paused && (delayed_write_every == 0 || i % (write_every * delayed_write_every) == 0);
+        RequestLatencies& latencies = paused ? quiet : busy;
+        (writes ? latencies.writes_us : latencies.reads_us)
+            .Record(static_cast<uint64_t>(usual_us + (suffers ? delay_us : 0)));
       }
-      governor->Update({.quiet_us = &quiet, .busy_us = &busy, .mb_per_s = rate, .space_is_low = space_is_low},
+      governor->Update({.quiet = &quiet, .busy = &busy, .mb_per_s = rate, .space_is_low = space_is_low},
                        {extra_us, kLeast});
     }
   }
@@ -70,6 +76,33 @@ TEST(GovernorTest, TakesTheSpeedThatTheGoalLeaves) {
     EXPECT_GT(sum / kSeconds, 0.6 * allowed);
     EXPECT_LT(sum / kSeconds, 1.05 * allowed);
   }
+}
+
+TEST(GovernorTest, KeepsTheGoalWhenOnlyAFewWritesSuffer) {
+  for (const int requests : {200, 550, 5000}) {
+    Governor governor;
+    const ModelledShard shard{
+        .requests = requests, .us_per_mb = 60, .extra_us = 5000, .write_every = 4, .delayed_write_every = 40};
+    shard.Run(&governor, 20);
+    constexpr int kSeconds = 60;
+    double sum = 0;
+    for (int second = 0; second < kSeconds; ++second) {
+      shard.Run(&governor, 1);
+      sum += governor.mb_per_s();
+    }
+    const double allowed = shard.extra_us / shard.us_per_mb;
+    EXPECT_GT(sum / kSeconds, 0.6 * allowed) << requests;
+    EXPECT_LT(sum / kSeconds, 1.1 * allowed) << requests;
+  }
+}
+
+TEST(GovernorTest, StopsPausingWhenTheSlowWritesHaveEnded) {
+  Governor governor;
+  ModelledShard{.us_per_mb = 1000, .extra_us = 5000, .delayed_write_every = 1}.Run(&governor, 10);
+  EXPECT_TRUE(governor.wants_pause());
+  ModelledShard{.extra_us = 5000, .write_every = 5000}.Run(&governor, 30);
+  EXPECT_FALSE(governor.wants_pause());
+  EXPECT_GE(governor.mb_per_s(), kFullSpeed);
 }
 
 TEST(GovernorTest, ReachesFullSpeedSoonAndWithoutPausesWhileRequestsAreQuick) {

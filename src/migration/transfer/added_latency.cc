@@ -1,0 +1,74 @@
+#include "migration/transfer/added_latency.h"
+
+#include <algorithm>
+
+namespace terrane::shard {
+namespace {
+
+constexpr double kPercentile = 0.99;
+// A comparison waits for this many requests, so that a single slow one does not decide it.
+constexpr uint64_t kEnoughBusy = 200;
+// After that time, it makes do with fewer. A kind with even fewer requests is not measured.
+constexpr int kMostCycles = 4;
+constexpr uint64_t kLeastBusy = 50;
+constexpr uint64_t kEnoughQuiet = 500;
+constexpr uint64_t kLeastQuiet = 5;
+// Two measurements of the same requests can differ by so much.
+constexpr double kNoiseRatio = 0.1;
+constexpr double kNoiseUs = 50;
+
+}  // namespace
+
+void RequestLatencies::Merge(const RequestLatencies& other) {
+  reads_us.Merge(other.reads_us);
+  writes_us.Merge(other.writes_us);
+}
+
+void RequestLatencies::Reset() {
+  reads_us.Reset();
+  writes_us.Reset();
+}
+
+void AddedLatency::Reset() {
+  quiet_us_.Reset();
+  newest_quiet_us_.Reset();
+  busy_us_.Reset();
+  cycles_ = 0;
+  last_part_ = 0;
+  wants_pause_ = false;
+}
+
+void AddedLatency::AddQuiet(const Histogram& quiet_us) {
+  quiet_us_.Merge(quiet_us);
+  newest_quiet_us_.Merge(quiet_us);
+  if (newest_quiet_us_.Count() < kEnoughQuiet) return;
+  quiet_us_.Reset();
+  quiet_us_.Merge(newest_quiet_us_);
+  newest_quiet_us_.Reset();
+}
+
+double AddedLatency::Compare(double allowed_us) {
+  const auto busy_us = static_cast<double>(busy_us_.Percentile(kPercentile));
+  const auto quiet_us = static_cast<double>(quiet_us_.Percentile(kPercentile));
+  // The moves cannot have added more than the requests have taken.
+  wants_pause_ = busy_us > allowed_us;
+  if (wants_pause_ && quiet_us_.Count() < kLeastQuiet) return 1;
+  return (busy_us - quiet_us) / (std::max(allowed_us, kNoiseRatio * quiet_us) + kNoiseUs);
+}
+
+double AddedLatency::Update(const Histogram& quiet_us, const Histogram& busy_us, double allowed_us) {
+  AddQuiet(quiet_us);
+  busy_us_.Merge(busy_us);
+  // The governor has answered the last comparison already.
+  if (++cycles_ < kMostCycles && busy_us_.Count() < kEnoughBusy) return std::min(last_part_, 1.0);
+  if (busy_us_.Count() < kLeastBusy) {
+    Reset();
+    return 0;
+  }
+  last_part_ = Compare(allowed_us);
+  busy_us_.Reset();
+  cycles_ = 0;
+  return last_part_;
+}
+
+}  // namespace terrane::shard

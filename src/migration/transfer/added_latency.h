@@ -1,0 +1,45 @@
+// Measures how much time moves add to the 99th percentile of one kind of request. Pure.
+//
+// A second often has too few requests for that percentile, and the pause of the moves has even fewer. So this class collects the
+// requests of several seconds.
+#pragma once
+
+#include <cstdint>
+
+#include "common/base/histogram.h"
+
+namespace terrane::shard {
+
+// Only writes wait for syncs. Among many reads, their delays would not show.
+struct RequestLatencies {
+  Histogram reads_us;
+  Histogram writes_us;
+
+  uint64_t Count() const { return reads_us.Count() + writes_us.Count(); }
+  void Merge(const RequestLatencies& other);
+  void Reset();
+};
+
+class AddedLatency {
+ public:
+  // Takes the requests of one of the governor's cycles: those that have ended during the pause of the moves, and the others.
+  // Returns the part of `allowed_us` that the moves add. Above 1, they miss the goal. 1: it is not known yet.
+  double Update(const Histogram& quiet_us, const Histogram& busy_us, double allowed_us);
+  void Reset();
+
+  // Whether it needs requests that the moves have not disturbed.
+  bool wants_pause() const { return wants_pause_; }
+
+ private:
+  void AddQuiet(const Histogram& quiet_us);
+  double Compare(double allowed_us);
+
+  Histogram quiet_us_;         // of the last pauses
+  Histogram newest_quiet_us_;  // a part of those; it replaces them when it is large enough
+  Histogram busy_us_;          // since the last comparison
+  int cycles_ = 0;             // the same
+  double last_part_ = 0;
+  bool wants_pause_ = false;
+};
+
+}  // namespace terrane::shard
