@@ -16,7 +16,7 @@ from terrane_database import Terrane
 MOST_CPU = 2
 MOST_READS = 3
 MOST_DRAIN = 2
-SMALLEST_FOLD = 5  # copies
+SMALLEST_FOLD = 7  # copies
 CHUNKS_IN_A_COPY = 8  # 2 TB end in 32 copies; so do 256 chunks
 MOVES_AT_ONCE = 8
 LEFT_AFTER_CLEANUP = 0.1  # of the source's tables

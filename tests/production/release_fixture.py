@@ -51,10 +51,10 @@ def add_placement(cluster: Cluster, shop: Any) -> None:
     shop.spread.insert_many({"_id": n, "pad": "." * 2000} for n in range(300))
     cluster.run("collection", "spread", "shop.spread")
     cluster.run("balancer", "set", "shop.spread", "--merge", "off")
-    for middle in range(50, 300, 50):
+    for middle in range(35, 280, 35):
         cluster.run("chunk", "split", "shop.spread", "--at", f'{{"_id": {middle}}}')
     cluster.run("settings", "set", "balancer.fold_after_seconds", "0")
-    for chunk in range(5):
+    for chunk in range(7):
         cluster.move("shop.spread", chunk)
     wait_until(lambda: len({one["chunk"]["copy_id"] for one in cluster.ask("chunk", "list", "shop.spread")["chunks"]}) == 2, "a fold")
 

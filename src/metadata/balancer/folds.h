@@ -14,8 +14,8 @@
 
 namespace terrane::balancer {
 
-// A new hashed collection has one fewer on each shard.
-inline constexpr int kLeastCopiesOfAFold = 5;
+// A new hashed collection has four on each shard. The next two batches should not make the shard rewrite them all.
+inline constexpr int kLeastCopiesOfAFold = 7;
 
 struct Fold {
   ShardIndex shard = 0;

@@ -23,17 +23,17 @@ class FoldChoiceTest : public ::testing::Test {
   SmallCluster cluster_{2};
 };
 
-TEST_F(FoldChoiceTest, NeedsFiveCopies) {
-  AddStill(4, 100);
+TEST_F(FoldChoiceTest, DoesNotFollowTheFirstTwoBatchesOfAHashedCollection) {
+  AddStill(4 + 2, 100);
   EXPECT_TRUE(Choose().empty());
   AddStill(1, 100);
-  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(0, 1, 2, 3, 4));
+  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(0, 1, 2, 3, 4, 5, 6));
 }
 
 TEST_F(FoldChoiceTest, DoesNotRewriteALargeCopyForSmallOnes) {
   AddStill(1, 10'000);
-  AddStill(5, 100);
-  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(1, 2, 3, 4, 5));
+  AddStill(7, 100);
+  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(1, 2, 3, 4, 5, 6, 7));
 }
 
 TEST_F(FoldChoiceTest, WaitsLessForManyCopies) {
@@ -44,10 +44,10 @@ TEST_F(FoldChoiceTest, WaitsLessForManyCopies) {
 }
 
 TEST_F(FoldChoiceTest, SkipsWindowsAndYieldsToOtherWork) {
-  AddStill(7, 100);
+  AddStill(9, 100);
   cluster_.snapshot.chunks[2].busy = true;
   cluster_.snapshot.chunks[3].copy = cluster_.snapshot.chunks[2].copy;
-  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(0, 1, 4, 5, 6));
+  EXPECT_THAT(Choose().at(0).chunks, ::testing::ElementsAre(0, 1, 4, 5, 6, 7, 8));
   EXPECT_TRUE(Choose({Step{.chunk = 0, .target = 1}}).empty());
   cluster_.Add(2, 1).moving_to = 0;
   EXPECT_TRUE(Choose().empty());
