@@ -62,6 +62,12 @@ void FillStatistics(const Database& database, StoreStatistics* statistics) {
       EstimateRange(database, Family::kOplog, RawRange{OplogKey(statistics->first_oplog_position), std::nullopt});
 }
 
+bool FlushLeadsToRewrites(const Database& database) {
+  constexpr uint64_t kLargeBytes = 32 << 20;
+  return Property(database, Family::kDocuments, rocksdb::DB::Properties::kNumEntriesActiveMemTable) > 0 &&
+         Property(database, Family::kDocuments, rocksdb::DB::Properties::kLiveSstFilesSize) > kLargeBytes;
+}
+
 uint64_t EstimateRange(const Database& database, Family family, const RawRange& range) {
   std::string end = range.max.value_or(std::string(64, '\xff'));
   rocksdb::Range asked(range.min, end);

@@ -13,6 +13,9 @@ namespace terrane::storage {
 
 absl::StatusOr<DiskUsage> AskDisk(const StoreOptions& options);
 void FillStatistics(const Database& database, StoreStatistics* statistics);
+// Whether changed documents wait in memory, and the store is large. However few they are, a compaction soon rewrites a
+// whole level for them.
+bool FlushLeadsToRewrites(const Database& database);
 absl::StatusOr<std::vector<CopyOnDisk>> CopiesOnDisk(const Database& database);
 uint64_t EstimateRange(const Database& database, Family family, const RawRange& range);
 // The first keys of some files of documents inside the range, for Store::CutKeys.

@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "storage/database.h"
+#include "storage/inspect.h"
 
 namespace terrane::storage {
 
@@ -18,7 +19,7 @@ class RareFlush {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, database.FlushedPosition());
     TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
     const MonotonicTime now = Clock::System()->Now();
-    if (applied > flushed + kEntriesOfABusyStore && now < not_before_) return false;
+    if (now < not_before_ && (applied > flushed + kEntriesOfABusyStore || FlushLeadsToRewrites(database))) return false;
     TERRANE_RETURN_IF_ERROR(database.Flush(context));
     not_before_ = now + kBetweenFlushes;
     return true;

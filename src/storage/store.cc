@@ -432,8 +432,8 @@ class StoreImpl : public Store {
       argument.options.move_files = has_links;
       // Otherwise RocksDB would write into the file, and thus into the original.
       argument.options.write_global_seqno = false;
-      // No older view reads the prefix of a build. A file that is hidden from them would be rewritten once they end.
-      argument.options.snapshot_consistency = *family != Family::kIndexes;
+      // No older view reads keys that a copy has yet to get. A file that is hidden from them would be rewritten once they end.
+      argument.options.snapshot_consistency = false;
     }
     return absl::OkStatus();
   }

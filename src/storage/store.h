@@ -208,7 +208,7 @@ class Store {
   //
   // Call it on the apply thread, without an open batch that contains changes. Then write digest and progress in the
   // next batch, with ApplyBatch::MarkIngested. Adding the same files again has no further effect. Apart from that, the
-  // copy must never have contained any of the keys.
+  // copy must never have contained any of the keys. Older views may show them too.
   //
   // kNotFound: a file is missing. kDataLoss: its size or checksum is wrong. In both cases nothing was added.
   virtual absl::Status Ingest(std::span<const SegmentFile> files) = 0;

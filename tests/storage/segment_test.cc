@@ -1,7 +1,9 @@
 // Segments: building, ingest, replay.
 #include "storage/segment.h"
 
+#include <algorithm>
 #include <fstream>
+#include <random>
 
 #include "support.h"
 
@@ -49,6 +51,15 @@ TEST_F(SegmentTest, T38_SuccessiveSegmentsAddUp) {
   }
   EXPECT_EQ(*ScanDigest(*View(kCopy), kCopy, KeyRange{}), sum);
   EXPECT_EQ(View(kCopy)->FindRetry(std::span(&kCopy, 1), kSession, 1000 - 555)->size(), 1u);
+}
+
+// RocksDB would rewrite a hidden file when the view ends, and a busy leader always has a view.
+TEST_F(SegmentTest, FilesAreNotHiddenFromAnOlderView) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  const std::shared_ptr<const ReadView> older = View(kCopy);
+  const BuiltSegment built = Build(kCopy, 0, 100, "v");
+  ASSERT_OK(store_->IngestAside(built.files));
+  EXPECT_EQ(*ScanDigest(*older, kCopy, KeyRange{}), built.digest);
 }
 
 TEST_F(SegmentTest, AnEmptySegmentHasNoFiles) {
@@ -173,6 +184,31 @@ TEST_F(SegmentTest, IngestedFilesAreForgottenAfterARestartToo) {
   EXPECT_EQ(SegmentFiles(), 0u);
   ASSERT_NO_FATAL_FAILURE(Open());
   EXPECT_TRUE(store_->KeptSegmentFiles().empty());
+}
+
+TEST_F(SegmentTest, ALargeStoreWithAFewWritesDoesNotFlushForEachSegment) {
+  ASSERT_NO_FATAL_FAILURE(Open());
+  std::mt19937 random(1);
+  std::string noise(100'000, ' ');
+  std::ranges::generate(noise, [&] { return static_cast<char>(random()); });
+  const auto add = [&](uint64_t from, uint64_t to) {
+    const BuiltSegment built = Build(kCopy, from, to, noise);
+    ASSERT_OK(store_->Ingest(built.files));
+    auto batch = store_->NewBatch();
+    batch->MarkIngested(Names(built));
+    ASSERT_OK(batch->Commit(Next()));
+  };
+  add(0, 400);
+  ASSERT_OK(store_->ForgetSegmentFiles(store_->AppliedPosition()));
+  EXPECT_EQ(SegmentFiles(), 0u);
+
+  add(400, 401);
+  Put(kNeighbour, 0, 1, "v");
+  ASSERT_OK(store_->ForgetSegmentFiles(store_->AppliedPosition()));
+  EXPECT_EQ(SegmentFiles(), 3u);
+  ASSERT_OK(store_->MakeDurable());
+  ASSERT_OK(store_->ForgetSegmentFiles(store_->AppliedPosition()));
+  EXPECT_EQ(SegmentFiles(), 0u);
 }
 
 // Each entry's files go by themselves; what was never ingested goes only by name.
