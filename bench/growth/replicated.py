@@ -1,7 +1,8 @@
 """Three shards of three replicas become four and drain back, under a light load. Exits with 1 if a figure misses its bar.
 
-CPU time and written bytes are what exceeds those of the requests. A replica's writes are divided by the bytes that its shard has
-given or taken.
+CPU time and written bytes are what exceeds those of the requests. Their cost depends on the number of shards, so it is measured
+before and after each step. A replica's writes are divided by the bytes that its shard has given or taken. The
+background checks of the data are off, because a round may begin at any time, and then counts as a cost of the step.
 """
 import argparse
 import contextlib
@@ -22,6 +23,7 @@ USUAL = 6  # intervals that measure the requests alone
 
 class Growth:
     def __init__(self, site: Site, options: argparse.Namespace) -> None:
+        site.environment["TERRANE_CHECK_RATE"] = "0"
         self._cluster = Cluster(site, "--shards", "3", "--replicas", "3", secured=False)
         self._cluster.run("settings", "set", "balancer.chunk_mb", str(max(round(50 * options.gigabytes), 1)))
         self._cluster.run("settings", "set", "balancer.fold_after_seconds", "0")
@@ -29,6 +31,7 @@ class Growth:
         self._shop.fill(self._cluster.mongo(), is_hashed=True)
         self._longest = 300 + 120 * options.gigabytes
         self._await(lambda: True)
+        self._usual = self._measure_usual()
 
     def _pids(self) -> dict[str, int]:
         processes = self._cluster.ask("cluster", "status")["processes"]
@@ -50,7 +53,7 @@ class Growth:
             took = time.monotonic() - began if calm <= 1 else took
         return took, errors
 
-    def _usual(self) -> dict[str, tuple[float, float]]:
+    def _measure_usual(self) -> dict[str, tuple[float, float]]:
         """What each process uses in a second."""
         before, began = self._used(), time.monotonic()
         for _ in range(USUAL):
@@ -67,15 +70,16 @@ class Growth:
 
     def step(self, title: str, command: list[str], is_reached: Callable[[float], bool]) -> list[Figure]:
         """`is_reached` gets the share of the fourth shard."""
-        usual, sizes = self._usual(), self._gigabytes()
+        sizes = self._gigabytes()
         before, began = self._used(), time.monotonic()
         self._cluster.run(*command)
         took, errors = self._await(lambda: is_reached(self._gigabytes().get("s4", 0) / sum(sizes.values())))
         seconds, used = time.monotonic() - began, self._used()
         changes = {name: abs(size - sizes.get(name, 0)) for name, size in self._gigabytes().items()}
         moved = sum(size for name, size in changes.items() if name != "s4")
-        extra = {name: [now[i] - before.get(name, (0, 0))[i] - seconds * usual.get(name, (0, 0))[i] for i in (0, 1)]
-                 for name, now in used.items()}
+        earlier, self._usual = self._usual, self._measure_usual()
+        extra = {name: [now[i] - before.get(name, (0, 0))[i] - took * earlier.get(name, (0, 0))[i]
+                        - (seconds - took) * self._usual.get(name, (0, 0))[i] for i in (0, 1)] for name, now in used.items()}
         cpu = sum(figures[0] for figures in extra.values()) / moved
         written = max(figures[1] / max(changes.get(name[:2], moved), moved / 6) for name, figures in extra.items() if name[0] == "s")
         return [(errors == 0, f"{title}: {moved:.2f} GB in {took:.0f} s; {errors} errors"),
