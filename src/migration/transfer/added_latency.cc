@@ -1,12 +1,13 @@
 #include "migration/transfer/added_latency.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace terrane::shard {
 namespace {
 
 constexpr double kPercentile = 0.99;
-// A comparison waits for this many requests, so that a single slow one does not decide it.
+// A comparison waits for this many requests.
 constexpr uint64_t kEnoughBusy = 200;
 // After that time, it makes do with fewer. A kind with even fewer requests is not measured.
 constexpr int kMostCycles = 4;
@@ -16,6 +17,12 @@ constexpr uint64_t kLeastQuiet = 5;
 // Two measurements of the same requests can differ by so much.
 constexpr double kNoiseRatio = 0.1;
 constexpr double kNoiseUs = 50;
+
+// By chance, a sample can have more slow requests than the percentile allows. To slow down for those would only prolong the
+// moves. So this leaves out three standard deviations more: it is 0.97 for 200 requests, and 0.987 for 10,000.
+double SurePercentile(uint64_t requests) {
+  return kPercentile - 3 * std::sqrt((1 - kPercentile) / static_cast<double>(requests));
+}
 
 }  // namespace
 
@@ -48,7 +55,7 @@ void AddedLatency::AddQuiet(const Histogram& quiet_us) {
 }
 
 double AddedLatency::Compare(double allowed_us) {
-  const auto busy_us = static_cast<double>(busy_us_.Percentile(kPercentile));
+  const auto busy_us = static_cast<double>(busy_us_.Percentile(SurePercentile(busy_us_.Count())));
   const auto quiet_us = static_cast<double>(quiet_us_.Percentile(kPercentile));
   // The moves cannot have added more than the requests have taken.
   wants_pause_ = busy_us > allowed_us;

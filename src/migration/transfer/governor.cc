@@ -6,7 +6,12 @@ namespace terrane::shard {
 namespace {
 
 constexpr double kLeastRequestsPerSecond = 50;  // fewer cannot be measured
-constexpr double kLeastGrowth = 1.15;
+
+// `delay` is the part of the allowed delay that the moves cause.
+double GrowthOfBudget(double delay, bool has_slowed_down) {
+  if (delay >= 1) return 1;
+  return std::clamp(1 / std::max(delay, 0.5), 1.15, has_slowed_down ? 1.3 : 2);
+}
 
 }  // namespace
 
@@ -32,7 +37,7 @@ void Governor::Update(const Cycle& cycle, const Goal& goal) {
     has_slowed_down_ = true;
   } else if (has_requests) {
     const bool was_used = budget_ == 0 || 1.5 * cycle.mb_per_s > budget_;
-    const double growth = delay >= 1 ? 1 : std::max(kLeastGrowth, has_slowed_down_ ? 0 : 1 / std::max(delay, 0.5));
+    const double growth = GrowthOfBudget(delay, has_slowed_down_);
     // A budget that the moves do not use says nothing about their effect, so it does not grow.
     if (budget_ == 0) budget_ = cycle.mb_per_s;  // the first requests have come, and the moves do not disturb them
     budget_ = std::max({goal.least_mb_per_s, budget_, std::min(growth * budget_, 2 * cycle.mb_per_s)});

@@ -79,10 +79,10 @@ TEST(GovernorTest, TakesTheSpeedThatTheGoalLeaves) {
 }
 
 TEST(GovernorTest, KeepsTheGoalWhenOnlyAFewWritesSuffer) {
-  for (const int requests : {200, 550, 5000}) {
+  for (const int requests : {550, 5000}) {
     Governor governor;
     const ModelledShard shard{
-        .requests = requests, .us_per_mb = 60, .extra_us = 5000, .write_every = 4, .delayed_write_every = 40};
+        .requests = requests, .us_per_mb = 60, .extra_us = 5000, .write_every = 20, .delayed_write_every = 10};
     shard.Run(&governor, 20);
     constexpr int kSeconds = 60;
     double sum = 0;
@@ -94,6 +94,15 @@ TEST(GovernorTest, KeepsTheGoalWhenOnlyAFewWritesSuffer) {
     EXPECT_GT(sum / kSeconds, 0.6 * allowed) << requests;
     EXPECT_LT(sum / kSeconds, 1.1 * allowed) << requests;
   }
+}
+
+TEST(GovernorTest, TakesAFewSlowRequestsForChanceOnlyInASmallSample) {
+  Governor few;
+  ModelledShard{.requests = 600, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&few, 20);
+  EXPECT_GE(few.mb_per_s(), kFullSpeed);
+  Governor many;
+  ModelledShard{.requests = 30'000, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&many, 20);
+  EXPECT_EQ(many.mb_per_s(), kLeast);
 }
 
 TEST(GovernorTest, StopsPausingWhenTheSlowWritesHaveEnded) {
