@@ -1,8 +1,8 @@
 """Three shards of three replicas become four and drain back, under a light load. Exits with 1 if a figure misses its bar.
 
-CPU time and written bytes are what exceeds those of the requests, divided by the bytes that a step has moved. The cost of the
-requests depends on the number of shards, so it is measured before and after each step. The background checks of the data are off,
-because a round may begin at any time, and would count as a cost of the step.
+CPU time and written bytes are what exceeds those of the requests. Their cost depends on the number of shards, so it is measured
+before and after each step. A replica's writes are divided by the bytes that its shard has given or taken. The
+background checks of the data are off, because a round may begin at any time, and then counts as a cost of the step.
 """
 import argparse
 import contextlib
@@ -81,12 +81,10 @@ class Growth:
         extra = {name: [now[i] - before.get(name, (0, 0))[i] - took * earlier.get(name, (0, 0))[i]
                         - (seconds - took) * self._usual.get(name, (0, 0))[i] for i in (0, 1)] for name, now in used.items()}
         cpu = sum(figures[0] for figures in extra.values()) / moved
-        written = max(figures[1] for figures in extra.values()) / moved
-        for_own = max(figures[1] / max(changes.get(name[:2], moved), moved / 6) for name, figures in extra.items() if name[0] == "s")
+        written = max(figures[1] / max(changes.get(name[:2], moved), moved / 6) for name, figures in extra.items() if name[0] == "s")
         return [(errors == 0, f"{title}: {moved:.2f} GB in {took:.0f} s; {errors} errors"),
                 (cpu <= 35, f"{title}: {cpu:.0f} CPU seconds of all servers for each GB"),
-                (written <= 2, f"{title}: a replica has written at most {written:.1f} GB for each GB, and {for_own:.1f} for each GB "
-                               "that its own shard has given or taken")]
+                (written <= 2, f"{title}: a replica has written at most {written:.1f} GB for each GB")]
 
 
 def measure(site: Site, options: argparse.Namespace) -> list[Figure]:
