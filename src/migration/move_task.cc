@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "common/limits/pace_limits.h"
+
 namespace terrane::migration {
 namespace {
 
@@ -51,11 +53,12 @@ double HashSecondsLeft(const v1::Migration& record, const Observations& seen, do
   return lasted * std::max(0.0, bytes / static_cast<double>(seen.verify->bytes()) - 1);
 }
 
-// The rate of one second is too restless for an estimate.
+// The rate of one second is too restless for an estimate. The longer a copy has run, the more of the governor's ups and downs count.
 double Smoothed(double before, const v1::ImportStatus& import, MonotonicTime passed) {
-  constexpr std::chrono::duration<double> kMemory(5);
+  const double copied_seconds = static_cast<double>(import.bytes()) / std::max(1e6 * import.mb_per_s(), 1.0);
+  const std::chrono::duration<double> memory(std::clamp(copied_seconds / 4, 5.0, 30.0));
   const double present = 1e6 * (import.recent_mb_per_s() > 0 ? import.recent_mb_per_s() : import.mb_per_s());
-  return before == 0 ? present : before + (present - before) * std::min(1.0, passed / kMemory);
+  return before == 0 ? present : before + (present - before) * std::min(1.0, passed / memory);
 }
 
 }  // namespace
@@ -121,6 +124,8 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
     if (StageOf(record) == Stage::kCopying) {
       bytes_per_s = Smoothed(bytes_per_s, *import, now - seen.import_at);
       limit_mb_per_s = seen.pace.most_mb_per_s();
+      was_held_by_source = was_held_by_source || import->pace().starts_with(kHeldBySource);
+      was_held_by_target = was_held_by_target || import->pace().starts_with(kHeldByTarget);
     }
     seen.import = std::move(*import);
     seen.import_at = now;
@@ -161,6 +166,7 @@ MoveWork MoveTask::Work() const {
   const bool has_error = work.stage == Stage::kCopying && seen.import && !seen.import->error().empty();
   work.stands_still = record.paused() || seen.target_silent || seen.source_silent || has_error;
   work.is_limited = limit_mb_per_s > 0 && bytes_per_s >= kNearItsLimit * 1e6 * limit_mb_per_s;
+  work.is_held_only_by_source = was_held_by_source && !was_held_by_target;
   const bool has_indexes = work.stage > Stage::kVerifying || (seen.indexes && seen.indexes->settled());
   work.indexes = has_indexes || record.reverses() != 0 ? 0 : static_cast<int>(seen.context.indexes.size());
   if (seen.indexes) work.index_seconds_left = static_cast<double>(seen.indexes->left_ms()) / 1000;

@@ -33,6 +33,8 @@ struct MoveTask {
   // As they were during the copy:
   double bytes_per_s = 0;
   double limit_mb_per_s = 0;
+  bool was_held_by_source = false;
+  bool was_held_by_target = false;
 
   // Takes over the committed record. Returns true if stage, attempt or pause have changed.
   bool Update(const v1::Migration& now_committed, uint64_t next_generation, MonotonicTime now);

@@ -10,7 +10,7 @@ constexpr double kWorkOfHashing = 0.5;
 constexpr double kWorkOfScanning = 0.25;
 // To sort, write and prove an index entry of usual size.
 constexpr double kWorkOfAnEntry = 100;
-// What the other work reaches at least, if only a limit has held the copy back.
+// What the other work reaches at least, if only a limit or the source has held the copy back.
 constexpr double kUnlimitedBytesPerSecond = 100e6;
 
 struct BatchSums {
@@ -18,6 +18,7 @@ struct BatchSums {
   double documents_per_byte = 0;
   double rate_of_one = 0;  // over the latest copies
   bool is_limited = false;
+  bool is_held_only_by_source = true;
 };
 
 BatchSums SumsOf(std::span<const MoveWork> batch, uint32_t turns) {
@@ -35,6 +36,7 @@ BatchSums SumsOf(std::span<const MoveWork> batch, uint32_t turns) {
     ++rated;
     sums.rate_of_one += move.bytes_per_s;
     sums.is_limited = sums.is_limited || move.is_limited;
+    sums.is_held_only_by_source = sums.is_held_only_by_source && move.is_held_only_by_source;
   }
   sums.usual_bytes /= std::max(sized, 1.0);
   sums.documents_per_byte /= std::max(copied, 1.0);
@@ -55,6 +57,7 @@ double SecondsLeft(std::span<const MoveWork> batch, size_t own, uint32_t turns) 
   double to_copy = 0;
   double all_bytes = 0;
   double waiting_hashes = 0;  // work of the moves that have not begun to hash, until the own one ends
+  double first_hashes = 0;    // the part of it that runs beside the indexes
   double hashing_seconds = 0;
   double index_seconds = 0;
   int indexes = batch[own].indexes;
@@ -71,11 +74,15 @@ double SecondsLeft(std::span<const MoveWork> batch, size_t own, uint32_t turns) 
     index_seconds = std::max(index_seconds, move.index_seconds_left);
     if (i >= end_of_turn || move.stage > Stage::kVerifying) continue;
     if (move.hashed_bytes == 0) waiting_hashes += kWorkOfHashing * bytes;
+    if (i < turns && sums.is_held_only_by_source) first_hashes = waiting_hashes;
     hashing_seconds = std::max(hashing_seconds, move.hash_seconds_left);
   }
-  if (index_seconds == 0 && indexes > 0)
-    index_seconds = seconds(all_bytes * (kWorkOfScanning + kWorkOfAnEntry * indexes * sums.documents_per_byte), rate);
-  return seconds(to_copy, copy_rate) + std::max(hashing_seconds, index_seconds) + seconds(waiting_hashes, rate);
+  if (index_seconds == 0 && indexes > 0) {
+    index_seconds = seconds(all_bytes * (kWorkOfScanning + kWorkOfAnEntry * indexes * sums.documents_per_byte),
+                            sums.is_held_only_by_source ? std::max(rate, kUnlimitedBytesPerSecond) : rate);
+  }
+  return seconds(to_copy, copy_rate) + std::max({hashing_seconds, index_seconds, seconds(first_hashes, rate)}) +
+         seconds(waiting_hashes - first_hashes, rate);
 }
 
 }  // namespace terrane::migration

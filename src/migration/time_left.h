@@ -19,9 +19,10 @@ struct MoveWork {
   double bytes = 0;
   double copied_bytes = 0;
   double copied_documents = 0;
-  double bytes_per_s = 0;   // of its copy, over the last seconds
-  bool is_limited = false;  // by an operator's rate, which concerns only the copy
-  int indexes = 0;          // that the target has not built yet
+  double bytes_per_s = 0;               // of its copy, over the last seconds
+  bool is_limited = false;              // by an operator's rate, which concerns only the copy
+  bool is_held_only_by_source = false;  // by its governor, which does not slow the target's indexes down
+  int indexes = 0;                      // that the target has not built yet
   double hashed_bytes = 0;
   double hash_seconds_left = 0;  // this field and the next: as measured
   double index_seconds_left = 0;

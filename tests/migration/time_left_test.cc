@@ -30,6 +30,13 @@ TEST(TimeLeftTest, TheIndexesOfTheWholeCopyCount) {
   EXPECT_DOUBLE_EQ(SecondsLeft(BatchThatHasBegun(5), 0, 2), 25 + 22.5 + 5);
 }
 
+TEST(TimeLeftTest, AnIdleTargetBuildsTheIndexesAtFullSpeedBesideTheFirstHashes) {
+  std::vector<MoveWork> batch = BatchThatHasBegun(10);
+  batch[0].is_held_only_by_source = batch[1].is_held_only_by_source = true;
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 25 + 7.5);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 2, 2), 25 + 7.5 + 5);
+}
+
 TEST(TimeLeftTest, AWaitingMoveTakesOverWhatTheWorkingOnesMeasure) {
   std::vector<MoveWork> batch(4, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6, .indexes = 5});
   for (MoveWork* const move : {&batch[0], &batch[1]}) {

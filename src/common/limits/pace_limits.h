@@ -9,4 +9,8 @@ inline constexpr int64_t kUsualAddedLatencyMs = 3;
 inline constexpr int64_t kUsualLeastMbPerSecond = 30;
 inline constexpr int64_t kUsualLeastMbPerSecondOfCore = 8;
 
+// ImportStatus.pace begins so while the governor of that side holds the copy back.
+inline constexpr char kHeldBySource[] = "source: ";
+inline constexpr char kHeldByTarget[] = "target: ";
+
 }  // namespace terrane

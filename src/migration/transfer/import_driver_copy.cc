@@ -5,6 +5,7 @@
 #include "common/base/clock.h"
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
+#include "common/limits/pace_limits.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/state_records.h"
 #include "migration/transfer/import_driver.h"
@@ -47,7 +48,7 @@ void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
   } else if (governed.empty() && batch.pace().empty()) {
     status_.set_pace(StrCat(kFullPace, pace.urgent() ? ", because the source needs relief" : ""));
   } else {
-    status_.set_pace(governed.empty() ? StrCat("source: ", batch.pace()) : StrCat("target: ", governed));
+    status_.set_pace(governed.empty() ? StrCat(kHeldBySource, batch.pace()) : StrCat(kHeldByTarget, governed));
   }
   lock.unlock();
   SleepUntil(until, stopping);
