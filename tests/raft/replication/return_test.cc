@@ -118,6 +118,11 @@ TEST_F(ReturnTest, AFollowerCountsEntriesThatHaveNotReachedItsDisk) {
   node.disk.SetSpace({.total_bytes = kTotal, .free_bytes = kFree});
   ASSERT_TRUE(Await([&] { return node.log->Condition().disk_free_bytes() == kFree; }));
   const Position before = Of(away_).last;
+  // Until a follower has answered, the leader sends it only one message.
+  ASSERT_TRUE(Await([&] {
+    return std::ranges::all_of(group_[leader_].log->Members(),
+                               [&](const MemberStatus& member) { return member.match >= before; });
+  }));
   {
     const auto disk_continues = std::make_shared<absl::Notification>();
     const absl::Cleanup release = [&] { disk_continues->Notify(); };
