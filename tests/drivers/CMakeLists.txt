@@ -17,8 +17,4 @@ foreach(name ${with_python} ${with_node})
 endforeach()
 list(TRANSFORM with_node PREPEND drivers.)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
-# The locked Node.js runs only on x86-64.
-if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  set_tests_properties(drivers.InstallsLockedPackages ${with_node} PROPERTIES DISABLED TRUE)
-endif()
 terrane_quick(drivers.PyMongoSurvivesMovesAndFailovers drivers.PyMongoTransactionsSurviveMovesAndFailovers)

@@ -22,8 +22,4 @@ set_tests_properties(production.OldReleaseRunsAgainAfterAKillDuringACopy product
                      PROPERTIES FIXTURES_REQUIRED release_0913757)
 set_tests_properties(production.NewestReleaseRunsAgainAfterAKillDuringACopy production.AllKindsOfWritesOutlastARollingUpgrade
                      production.StreamsKeepTheirPositionsApart PROPERTIES FIXTURES_REQUIRED release_e06f74c)
-# The locked Node.js runs only on x86-64.
-if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64)
-  set_tests_properties(${with_node} PROPERTIES DISABLED TRUE)
-endif()
 terrane_quick(production.RestoresABackupTakenUnderWritesAndMoves production.RankedCursorsSurviveMoves)
