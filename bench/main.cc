@@ -146,9 +146,9 @@ int Main(int argc, char** argv) {
 int main(int argc, char** argv) {
   const std::string mode = argc > 1 ? argv[1] : "";
   if (mode == "echo-back" && argc == 4) {
-    return terrane::bench::RunEchoBack(argv[2], std::chrono::milliseconds(std::atoi(argv[3])));
+    return terrane::bench::RunEchoBack(argv[2], std::chrono::milliseconds(std::stoi(argv[3])));
   }
   if (mode == "echo-front" && argc == 3) return terrane::bench::RunEchoFront(argv[2]);
-  if (mode == "tcp-echo" && argc == 3) return terrane::bench::RunTcpEcho(static_cast<uint16_t>(std::atoi(argv[2])));
+  if (mode == "tcp-echo" && argc == 3) return terrane::bench::RunTcpEcho(static_cast<uint16_t>(std::stoi(argv[2])));
   return terrane::bench::Main(argc, argv);
 }

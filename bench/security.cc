@@ -27,7 +27,7 @@ absl::StatusOr<rpc::TlsFiles> WriteCertificates(const std::filesystem::path& dir
   TERRANE_ASSIGN_OR_RETURN(const access::KeyedCertificate authority, access::MakeAuthority(kValid));
   TERRANE_ASSIGN_OR_RETURN(const access::KeyedCertificate node,
                            access::Issue(authority, {"bench", frames::Holder::kNode}, {"127.0.0.1"}, kValid));
-  const rpc::TlsFiles files{directory / "node.pem", directory / "node.key", directory / "ca.pem"};
+  rpc::TlsFiles files{directory / "node.pem", directory / "node.key", directory / "ca.pem"};
   TERRANE_RETURN_IF_ERROR(WriteFileAtomically(files.certificate, node.certificate));
   TERRANE_RETURN_IF_ERROR(WriteFileAtomically(files.key, node.key));
   TERRANE_RETURN_IF_ERROR(WriteFileAtomically(files.ca, authority.certificate));

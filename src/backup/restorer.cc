@@ -207,7 +207,7 @@ class Restorer {
     if (existing_.empty()) return "";
     const std::string mark = UnfinishedRestoreOf(present_);
     const bool begun = mark == plan_.Mark() || mark == plan_.Mark() + kAtChanges || mark == plan_.Mark() + kAtIndexes;
-    const std::string stage = begun ? mark.substr(plan_.Mark().size()) : "";
+    std::string stage = begun ? mark.substr(plan_.Mark().size()) : "";
     std::map<std::string, const v1::Collection*> wanted;
     for (const v1::Collection& collection : catalog().collections()) wanted[collection.name()] = &collection;
     std::set<uint32_t> own;

@@ -198,7 +198,7 @@ absl::StatusOr<std::shared_ptr<const BacktrackingPattern>> BacktrackingPattern::
   // Replicas of version 0.1 could not read a validator with such a pattern.
   if (error == PCRE2_ERROR_PATTERN_TOO_LARGE && may_rewrite && !WorkScope::Is(WorkKind::kStored)) {
     const std::optional<std::string> text = WithFewCallouts(pattern);
-    if (const auto lean = text ? compile(*text, 0) : nullptr) return lean;
+    if (auto lean = text ? compile(*text, 0) : nullptr) return lean;
   }
   std::array<PCRE2_UCHAR, 256> message{};
   Pcre().get_error_message(error, message.data(), message.size());

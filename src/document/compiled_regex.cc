@@ -75,7 +75,7 @@ absl::StatusOr<std::shared_ptr<const CompiledRegex>> CompiledRegex::Of(std::stri
   static auto& recent = *new RecentPatterns;
   std::string key = StrCat(is_stored ? "s" : "r", options.size(), "/", options, pattern);
   if (std::shared_ptr<const CompiledRegex> known = recent.Find(key)) return known;
-  const auto regex = std::make_shared<CompiledRegex>(pattern, options);
+  auto regex = std::make_shared<CompiledRegex>(pattern, options);
   TERRANE_RETURN_IF_ERROR(regex->Compile());
   // Threads that share a pattern also share RE2's lock. What was deferred only for this request is of no use to others.
   const int64_t least_cost = regex->may_give_up() ? kMostCostAtOnce : kTrivialCost;

@@ -1,6 +1,6 @@
 // This file is C because g++ has no such type. On x86-64 and arm64, gcc encodes _Decimal128 as BSON does (BID).
 #ifndef __DECIMAL_BID_FORMAT__
-#error "this compiler has no _Decimal128 in the BID encoding; use gcc on x86-64, or gcc 14 (Debian 13) on arm64"
+#error "this compiler has no _Decimal128 in the BID encoding; use GCC on x86-64 or arm64"
 #endif
 
 void terrane_decimal_add(const _Decimal128* a, const _Decimal128* b, _Decimal128* sum) {

@@ -466,7 +466,7 @@ class Translator {
   absl::StatusOr<std::string> Property() {
     const size_t end = rest_.size() > 1 && rest_[1] == '{' ? rest_.find('}') : 1;
     if (end >= rest_.size()) return InvalidArgument("a property \\p has no name");
-    const std::string property = StrCat("\\", rest_.substr(0, end + 1));
+    std::string property = StrCat("\\", rest_.substr(0, end + 1));
     if (!properties_.contains(property)) {
       RE2::Options options(RE2::Latin1);  // leaves few characters to compile
       options.set_log_errors(false);

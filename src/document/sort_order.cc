@@ -72,6 +72,7 @@ class ArraySortKey {
  public:
   ArraySortKey(const SortParts& parts, std::string_view doc) : parts_(parts), keys_(parts.size()) {
     std::vector<Pending> all;
+    all.reserve(parts.size());
     for (size_t i = 0; i < parts.size(); ++i) all.push_back({.part = i, .path = parts[i].path});
     FromDocument(doc, all, &keys_);
   }

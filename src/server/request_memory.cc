@@ -40,7 +40,8 @@ class ProcessGauge final : public document::MemoryGauge {
   const uint64_t* CounterOf(const char* name) const {
     uint64_t* counter = nullptr;
     size_t size = sizeof(counter);
-    return control_ != nullptr && control_(name, &counter, &size, nullptr, 0) == 0 ? counter : nullptr;
+    return control_ != nullptr && control_(name, static_cast<void*>(&counter), &size, nullptr, 0) == 0 ? counter
+                                                                                                       : nullptr;
   }
 
   // Without the pages of files, which the kernel can take back. 0: not known.

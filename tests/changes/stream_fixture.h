@@ -28,7 +28,7 @@ class ChangeStreamTest : public BalancedClusterTest {
 
   absl::StatusOr<v1::ReadChangesResponse> Read(const v1::ReadChangesRequest& request) {
     v1::ReadChangesResponse page;
-    const absl::Status status = cluster_->client().Administer(request, &page, {.deadline = std::chrono::seconds(60)});
+    absl::Status status = cluster_->client().Administer(request, &page, {.deadline = std::chrono::seconds(60)});
     if (!status.ok()) return status;
     return page;
   }

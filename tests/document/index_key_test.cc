@@ -20,7 +20,6 @@ std::string EntriesText(const IndexKey& index, std::string_view doc) {
   std::string text;
   for (const std::string& values : entries->values) {
     std::string_view rest = values;
-    std::string plain;
     ArrayBuilder array;
     for (const IndexKey::Part& part : index.parts()) {
       std::string bytes(rest);

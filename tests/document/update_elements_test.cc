@@ -19,6 +19,7 @@ struct ElementsCase {
 
 std::string ApplyCase(const ElementsCase& c) {
   std::vector<std::string> array_filters;
+  array_filters.reserve(c.array_filters.size());
   for (const char* filter : c.array_filters) array_filters.push_back(Doc(filter));
   const absl::StatusOr<Update> update = Update::Parse(Doc(c.update), array_filters);
   if (!update.ok()) return ErrorOf(update);

@@ -80,7 +80,7 @@ void Fuzz(int64_t quick, int64_t accepted_in, const TryInput& try_input) {
   const char* const seconds = std::getenv("TERRANE_FUZZ_SECONDS");
   const char* const given = std::getenv("TERRANE_SEED");
   const auto begin = Clock::now();
-  const auto until = begin + std::chrono::seconds(seconds == nullptr ? 0 : std::atoll(seconds));
+  const auto until = begin + std::chrono::seconds(seconds == nullptr ? 0 : std::stoi(seconds));
   // Half of the numbers, so that the seeds do not wrap around.
   const uint64_t first = given != nullptr     ? std::strtoull(given, nullptr, 10)
                          : seconds != nullptr ? Random::SystemSeed() / 2

@@ -90,6 +90,7 @@ class ModelClient {
 
   absl::Status ReadAll() {
     std::vector<std::string> wanted;
+    wanted.reserve(model_.size());
     for (const auto& [id, n] : model_) wanted.push_back(document::ToRelaxedJson(Item(id, id % 50, n)));
     const std::vector<std::string> got =
         ReadToEnd(client_.Find(kItems, {.filter = Mine(), .sort = Json(R"({"_id": 1})")}).get());

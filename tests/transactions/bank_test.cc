@@ -16,7 +16,7 @@ constexpr int kAccountsOfOneWriter = 20;
 constexpr const char* kBank = "bank.accounts";
 
 std::chrono::seconds BankTime() {
-  if (const char* seconds = std::getenv("TERRANE_BANK_SECONDS")) return std::chrono::seconds(std::atoi(seconds));
+  if (const char* seconds = std::getenv("TERRANE_BANK_SECONDS")) return std::chrono::seconds(std::stoi(seconds));
   const char* const is_long = std::getenv("TERRANE_LONG");
   return std::chrono::seconds(is_long != nullptr && std::string_view(is_long) != "0" ? 1800 : 0);
 }
@@ -66,6 +66,7 @@ class BankTest : public SeveralShardsTest {
     create.set_chunks(6);
     ASSERT_TRUE(first_->CreateCollection(create).ok());
     std::vector<std::string> accounts;
+    accounts.reserve(kAccounts);
     for (int64_t id = 0; id < kAccounts; ++id)
       accounts.push_back(document::Builder().Append("_id", id).Append("n", int64_t{0}).Finish());
     ASSERT_TRUE(first_->Insert(kBank, accounts).ok());
@@ -198,6 +199,7 @@ TEST_F(BankTest, KeepsItsSumInSnapshotsStreamsAndBackupsWhileChunksMoveProcesses
   stream_.set_max_wait_ms(100);
   stream_.set_limit(101);  // so pages end within transactions
   std::vector<std::jthread> clients;
+  clients.reserve(4);
   for (unsigned seed = 0; seed < 4; ++seed)
     clients.emplace_back([this, seed](const std::stop_token& stop) { Transfer(stop, seed); });
   clients.emplace_back([this](const std::stop_token& stop) { Audit(stop); });

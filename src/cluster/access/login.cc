@@ -53,7 +53,7 @@ absl::StatusOr<Logins::Success> Logins::Finish(std::string_view conversation, st
                                                std::string* user) const {
   const std::string_view seal = conversation.substr(0, rpc::kScramKeyBytes);
   const std::string_view state = conversation.substr(seal.size());
-  const absl::Status too_late =
+  absl::Status too_late =
       absl::UnauthenticatedError("this proxy has not begun the login within the last minute; begin it again");
   if (!rpc::SameSecret(seal, rpc::HmacSha256(seal_key_, state))) return too_late;
   const std::vector<std::string> parts = absl::StrSplit(ToAbsl(state), absl::MaxSplits('\n', 4));

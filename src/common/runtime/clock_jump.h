@@ -25,7 +25,7 @@ inline absl::StatusOr<std::shared_ptr<ClockJump>> MapClockJump(const std::filesy
   const int error = ::posix_fallocate(file, 0, sizeof(ClockJump));
   void* const memory =
       error == 0 ? ::mmap(nullptr, sizeof(ClockJump), PROT_READ | PROT_WRITE, MAP_SHARED, file, 0) : MAP_FAILED;
-  const absl::Status failure = FileError(error != 0 ? error : errno, "cannot map", path);
+  absl::Status failure = FileError(error != 0 ? error : errno, "cannot map", path);
   ::close(file);
   if (memory == MAP_FAILED) return failure;
   return std::shared_ptr<ClockJump>(static_cast<ClockJump*>(memory),

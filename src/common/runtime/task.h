@@ -1,7 +1,4 @@
 // Coroutines. They wait without blocking a thread, and continue on the thread that ends the wait.
-//
-// GCC 12 destroys some temporaries of a co_await expression twice. So lambdas in such an expression capture only
-// references, aggregates get a name before it, and it is no part of a condition.
 #pragma once
 
 #include <atomic>

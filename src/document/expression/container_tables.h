@@ -108,8 +108,8 @@ class ContainerTables {
  private:
   template <typename Table>
   struct Slot {
-    std::atomic<size_t> bytes = 0;  // of the longest container that it has read
-    std::atomic<int64_t> walks = 0;
+    std::atomic<size_t> bytes;  // of the longest container that it has read
+    std::atomic<int64_t> walks;
     std::unique_ptr<Table> table;
   };
 

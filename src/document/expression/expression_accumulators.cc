@@ -35,7 +35,7 @@ Result Extreme(const Call& call, bool greatest) {
   Operand found;
   ForEachValue(call, [&call, &found, greatest](ValueView value) {
     if (IsNullish(value)) return;
-    const int order = found ? call.Compare(value, *found) : 0;
+    const int order = found ? call.Compare(value, found) : 0;
     if (!found || (greatest ? order > 0 : order < 0)) found = value;
   });
   return found ? Result(found) : Call::Null();

@@ -30,6 +30,7 @@ KeyRange EncodedRange(const FieldCondition& condition) {
   const ValueView value = condition.values[0];
   if (condition.op == Op::kEqual || condition.op == Op::kIn) {
     std::vector<std::string> keys;
+    keys.reserve(condition.values.size());
     for (const Value& one : condition.values) keys.push_back(EncodeKey(one));
     const auto [first, last] = std::ranges::minmax_element(keys);
     return {*first, PrefixEnd(*last)};

@@ -256,7 +256,7 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
                                              const v1::ConfigureCollectionRequest& request, uint64_t searched_revision,
                                              MonotonicTime deadline) {
   std::unique_lock one_at_a_time(node.sharding_mutex());
-  TERRANE_ASSIGN_OR_RETURN(const v1::Collection present, PresentCollection(node, request.name(), deadline));
+  TERRANE_ASSIGN_OR_RETURN(v1::Collection present, PresentCollection(node, request.name(), deadline));
   v1::MetadataCommand command;
   command.set_request_id(request.request_id().empty() ? NewUniqueBytes() : request.request_id());
   auto& configure = *command.mutable_configure_collection();

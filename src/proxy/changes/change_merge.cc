@@ -90,9 +90,9 @@ class ChangeMerge {
       if (!(change.position < end_)) break;
       if (change.position < round_.from.Whole()) continue;
       if (HasRoom()) {
-        const absl::Status added = change.of_name != nullptr     ? AddNameEvent(change)
-                                   : change.of_schema != nullptr ? AddSchemaEvent(change)
-                                                                 : AddDocumentEvent(change);
+        absl::Status added = change.of_name != nullptr     ? AddNameEvent(change)
+                             : change.of_schema != nullptr ? AddSchemaEvent(change)
+                                                           : AddDocumentEvent(change);
         if (is_within_event_) break;
         if (added.ok()) continue;
         if (page_.events().empty()) return added;

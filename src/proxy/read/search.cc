@@ -245,7 +245,10 @@ void Search::Pass(WalkPage* page) {
   if (page->is_named || page->skips || query_.gives == Query::Gives::kCount) return;
   is_sorted_whole_ = page->is_sorted_whole && left_of_walk_ == 0;
   const int64_t given = std::ssize(page->documents);
-  if (left_of_walk_ > 0 && given > 0 && (left_of_walk_ -= given) == 0) page->is_last = false;
+  if (left_of_walk_ > 0 && given > 0) {
+    left_of_walk_ -= given;
+    if (left_of_walk_ == 0) page->is_last = false;
+  }
   if (query_.is_sorted && page->sorted_token.empty()) return;
   place_.token = query_.is_sorted
                      ? std::move(page->sorted_token)

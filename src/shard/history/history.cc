@@ -425,7 +425,7 @@ absl::StatusOr<std::shared_ptr<Overlay>> History::OverlayAt(CollectionId collect
   TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<Overlay> overlay, OverlayInMemory(collection, time, kMostSortedChanges));
   if (overlay != nullptr) return overlay;
   if (reach == storage::Reach::kMemory) return NeedsWorker();
-  if (const absl::Status spilled = Spill(0, time); !spilled.ok()) {
+  if (absl::Status spilled = Spill(0, time); !spilled.ok()) {
     TERRANE_ASSIGN_OR_RETURN(overlay, OverlayInMemory(collection, time, SIZE_MAX));
     if (overlay == nullptr) return spilled;
     return overlay;

@@ -19,7 +19,7 @@ using SpanParts = std::span<const document::SortOrder::Part>;
 absl::StatusOr<std::string> EncodeSpanBound(std::string_view name, std::string_view bound, SpanParts parts,
                                             document::Collation collation) {
   TERRANE_RETURN_IF_ERROR(Annotate(document::ValidateStructure(bound), name));
-  const absl::Status mismatch = InvalidArgument(name, " must have the fields of the hinted index, in their order");
+  absl::Status mismatch = InvalidArgument(name, " must have the fields of the hinted index, in their order");
   std::string values;
   for (const document::Field& field : document::Fields(bound)) {
     if (parts.empty() || field.name != parts.front().path) return mismatch;

@@ -100,9 +100,10 @@ std::optional<uint32_t> ReadPath::Replay(const View& view, CopyId copy, const v1
   request.clear_packs();
   v1::ShardScanResponse response;
   const auto range = RequestedRange(request.route(), request.has_range() ? &request.range() : nullptr, "");
+  if (!range.ok()) return std::nullopt;
   const CallState call{core_->clock->Now() + std::chrono::milliseconds(50), nullptr};
-  if (!range.ok() || !ScanPage(*core_, call, request, {.ranges = {{copy, *range, view}}}, &response).ok())
-    return std::nullopt;
+  const absl::Status scanned = ScanPage(*core_, call, request, {.ranges = {{copy, *range, view}}}, &response);
+  if (!scanned.ok()) return std::nullopt;
   // Where a page ends for lack of time differs between the shards.
   if (!response.done() && response.documents_size() < request.limit()) return std::nullopt;
   uint32_t checksum = 0;

@@ -98,8 +98,9 @@ absl::Status ComputeForDocument(const EffectSource& source, const EarlierChanges
   const OwnedChunk* const chunk = effect->note != nullptr ? source.ownership->At(effect->copy, place.first) : nullptr;
   if (chunk != nullptr) Describe(*chunk, schema, old, change, effect->note);
   effect->had_document = old.has_value();
-  if (old && chunk != nullptr && (source.held_bytes += old->size()) <= EffectSource::kMostHeldBytes)
-    effect->old = std::move(old);
+  if (!old || chunk == nullptr) return absl::OkStatus();
+  source.held_bytes += old->size();
+  if (source.held_bytes <= EffectSource::kMostHeldBytes) effect->old = std::move(old);
   return absl::OkStatus();
 }
 

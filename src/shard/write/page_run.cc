@@ -166,6 +166,7 @@ class PageSearch : public WriteOperation {
   Task<> SearchAndChange() {
     TERRANE_CO_RETURN_IF_ERROR(Prepare());
     std::vector<CopyRange> ranges;
+    ranges.reserve(pages_.size());
     for (const PageOfRange& page : pages_) ranges.emplace_back(CopyId(page.route.copy_id()), page.keys);
     const std::string page_before = NameOfPageBefore(route_, statement_.progress().resume());
     TERRANE_CO_ASSIGN_OR_RETURN(const Modification modification, Modification::Parse(core_, call_, route_, statement_));

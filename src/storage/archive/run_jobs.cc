@@ -25,6 +25,7 @@ absl::Status RunJobs(size_t jobs, size_t threads, const std::function<absl::Stat
     }
   };
   std::vector<std::thread> workers;
+  workers.reserve(std::min(jobs, threads));
   for (size_t i = 0; i < std::min(jobs, threads); ++i) workers.emplace_back(run);
   for (std::thread& worker : workers) worker.join();
   const MutexLock lock(shared.mutex);

@@ -198,7 +198,7 @@ class Session {
       TERRANE_ASSIGN_OR_RETURN(const bool is_complete, Round());
       end = std::min(end, Clock::System()->Now() + kLongestLastRounds);
       if (!is_complete || state_.HasPasses()) continue;
-      const std::string problem = state_.FirstProblem();
+      std::string problem = state_.FirstProblem();
       if (problem.empty()) return problem;
       if (++with_problems == kRoundsForProblems) return ProblemText(problem);
     }

@@ -129,9 +129,8 @@ absl::StatusOr<std::vector<WantedCells>> CellsOfElements(const Embedding& embedd
   std::vector<WantedCells> wanted;
   const std::optional<ValueView> value = document::FindDirect(document, embedding.field);
   if (!value || value->type() == Type::kNull) return wanted;
-  const absl::Status wrong =
-      InvalidArgument(embedding.rows.table.name.table, ": expected ",
-                      embedding.one ? "a document" : "an array of documents", " in ", embedding.field);
+  absl::Status wrong = InvalidArgument(embedding.rows.table.name.table, ": expected ",
+                                       embedding.one ? "a document" : "an array of documents", " in ", embedding.field);
   std::vector<ValueView> elements;
   if (embedding.one) {
     elements.push_back(*value);

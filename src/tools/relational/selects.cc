@@ -57,6 +57,7 @@ std::string HasOneOf(const std::vector<Member>& members, std::string_view alias,
   std::vector<std::string> choices;
   for (const Key& key : keys) {
     std::vector<std::string> parts;
+    parts.reserve(members.size());
     for (size_t i = 0; i < members.size(); ++i)
       parts.push_back(
           StrCat(members.size() == 1 ? "" : Qualified(alias, members[i]) + " = ", ComparedLiteral(members[i], key[i])));

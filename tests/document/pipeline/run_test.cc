@@ -133,7 +133,8 @@ TEST(RunTest, GroupsAreFoundAgainWhateverComesBetween) {
   std::vector<std::string> documents;
   documents.reserve(size_t{3} * kGroups);
   for (int group = 0; group < kGroups; ++group) documents.push_back(Builder().Append("a", group).Finish());
-  for (double group = 0; group < kGroups; ++group) documents.push_back(Builder().Append("a", group).Finish());
+  for (int group = 0; group < kGroups; ++group)
+    documents.push_back(Builder().Append("a", static_cast<double>(group)).Finish());
   for (int64_t group = kGroups; group > 0;) documents.push_back(Builder().Append("a", --group).Finish());
   const Pipeline pipeline = ParsePipeline(R"([{"$group": {"_id": "$a", "n": {"$sum": 1}}}])").value();
   const auto groups = RunOver(pipeline, documents).value();

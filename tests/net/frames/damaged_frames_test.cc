@@ -76,7 +76,7 @@ class DamagedFramesTest : public FramesServerTest {
 TEST_F(DamagedFramesTest, DisturbNobody) {
   Start();
   const char* const seconds = getenv("TERRANE_FUZZ_SECONDS");
-  const auto until = Clock::System()->Now() + std::chrono::seconds(seconds == nullptr ? 0 : std::atoi(seconds));
+  const auto until = Clock::System()->Now() + std::chrono::seconds(seconds == nullptr ? 0 : std::stoi(seconds));
   Random random(11);
   BlockingClient client({.address = address_});
   int connections = 0;

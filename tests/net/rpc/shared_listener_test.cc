@@ -129,7 +129,7 @@ TEST_P(SharedListenerTest, ARoleThatStopsAwaitsItsFramesAndRefusesNewOnes) {
 TEST_P(SharedListenerTest, RolesAreReplacedUnderCalls) {
   std::atomic<bool> done = false;
   std::atomic<uint64_t> seen = 0;
-  auto calls = std::async(std::launch::async, [&] {
+  [[maybe_unused]] const auto calls = std::async(std::launch::async, [&] {
     while (!done) {
       const absl::StatusOr<uint64_t> number = NumberOfRole();
       EXPECT_TRUE(number.ok() || NothingWasSent(number.status())) << number.status();

@@ -17,7 +17,7 @@ using FoundPages = absl::StatusOr<std::vector<proxy::FoundPage>>;
 template <typename Result>
 std::function<void(const Result&)> OnceInTime(SimulatedSystem& system, Proxy* proxy, Time timeout,
                                               std::function<void(const Result&)> then) {
-  const auto once = [waiting = std::make_shared<decltype(then)>(std::move(then))](const Result& result) {
+  auto once = [waiting = std::make_shared<decltype(then)>(std::move(then))](const Result& result) {
     if (*waiting) std::exchange(*waiting, nullptr)(result);
   };
   system.bystander->After(proxy->alive() ? timeout + 200ms : 20ms,

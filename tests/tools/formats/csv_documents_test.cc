@@ -206,6 +206,7 @@ TEST(WriteCsvTest, TheWayBackIsExact) {
   for (int round = 0; round < 300; ++round) {
     const size_t fields = 1 + random() % 5;
     std::vector<int> kinds;
+    kinds.reserve(fields);
     for (size_t i = 0; i < fields; ++i) kinds.push_back(static_cast<int>(random() % 10));
     const bool mixed = random() % 3 == 0;
     std::vector<std::string> documents, expected;

@@ -75,8 +75,7 @@ absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
   absl::StripTrailingAsciiWhitespace(&secret);
   if (is_endless || secret.size() > kLongestSecret)
     return InvalidArgument(option, ": a key has at most ", kLongestSecret, " bytes");
-  // A copy, because gcc 12 warns of an impossible overflow when it moves a string that it knows to be long.
-  if (secret.size() >= kShortestSecret) return std::string(secret);
+  if (secret.size() >= kShortestSecret) return secret;
   return InvalidArgument(option, ": the key has ", secret.size(), " bytes, and needs at least ", kShortestSecret,
                          ". To make one: openssl rand -base64 32");
 }

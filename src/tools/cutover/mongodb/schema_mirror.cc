@@ -270,6 +270,7 @@ class Mirror {
       TERRANE_RETURN_IF_ERROR(Try(to.name, target_.side.DropIndex(to, index.name())).status());
     }
     std::vector<std::string> names;
+    names.reserve(from.indexes.size());
     for (const v1::Index& index : from.indexes) names.push_back(index.name());
     // A drop may have been refused, so a name stays until the target's catalog lacks it.
     for (const v1::Index& index : steps.drops) {

@@ -164,6 +164,7 @@ absl::Status WriteUsers(client::Client& terrane, const UserCopies& copies, const
   std::vector<std::string>& copied = parts.state->users;
   v1::UserChangeResponse response;
   std::vector<std::string> names;
+  names.reserve(copies.users.size());
   for (const v1::User& user : copies.users) names.push_back(user.name());
   for (const std::string& name : copied) {
     if (std::ranges::count(names, name) > 0) continue;

@@ -222,6 +222,7 @@ class MysqlSource final : public Source {
 
   absl::Status SetGates(const State& state, int64_t tool, bool closed) override {
     std::vector<std::string> names;
+    names.reserve(state.collections.size());
     for (const auto& [name, progress] : state.collections) names.push_back(name);
     v1::WriteGate gate;
     gate.set_number(static_cast<uint64_t>(tool));

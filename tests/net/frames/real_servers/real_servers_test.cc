@@ -99,6 +99,7 @@ TEST_F(RealServerTest, IdleConnectionsCostLittleAndDisturbNobody) {
   const int64_t before = Memory();
 
   std::vector<Stream> idle;
+  idle.reserve(kIdle);
   for (size_t i = 0; i < kIdle; ++i) idle.push_back(Connect());
   Stream half = Connect();
   std::string frame(kHeaderBytes + kPieceBytes, 'x');
