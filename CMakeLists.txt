@@ -1,12 +1,18 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(terrane VERSION 0.3.0 LANGUAGES C CXX)
+
+set(TERRANE_OLDEST_GCC 16 CACHE STRING "Only the cross build of tests/build/arm64.sh lowers it")
+if(NOT CMAKE_CXX_COMPILER_ID STREQUAL GNU OR CMAKE_CXX_COMPILER_VERSION VERSION_LESS TERRANE_OLDEST_GCC)
+  message(FATAL_ERROR "Terrane needs GCC ${TERRANE_OLDEST_GCC} or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_ID} "
+                      "${CMAKE_CXX_COMPILER_VERSION}. Put a newer one on the PATH, or name it in CC and CXX.")
+endif()
 
 if(NOT PROJECT_IS_TOP_LEVEL)
   include(cmake/ClientOnly.cmake)
   return()
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_CXX_SCAN_FOR_MODULES OFF)
@@ -35,7 +41,8 @@ if(TERRANE_MOLD)
 endif()
 
 include(cmake/Processor.cmake)
-add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -fdiagnostics-color=auto
+# Debian's Abseil includes <ciso646>, which has a #warning.
+add_compile_options(-Wall -Wextra -Wno-missing-field-initializers -Wno-cpp -fdiagnostics-color=auto
                     -ffile-prefix-map=${CMAKE_SOURCE_DIR}=. ${TERRANE_PROCESSOR_OPTIONS})
 if(TERRANE_WERROR)
   add_compile_options(-Werror)

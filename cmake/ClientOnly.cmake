@@ -33,10 +33,11 @@ foreach(folder common document net/frames net/stubs net/rpc client)
   endforeach()
 endforeach()
 set_target_properties(terrane_client PROPERTIES UNITY_BUILD ON UNITY_BUILD_MODE GROUP POSITION_INDEPENDENT_CODE ON
-                                                CXX_EXTENSIONS OFF OUTPUT_NAME terrane)
-target_compile_features(terrane_client PUBLIC cxx_std_20)
+                                                CXX_EXTENSIONS OFF CXX_SCAN_FOR_MODULES OFF OUTPUT_NAME terrane)
+# The headers for applications stay C++20, so that their programs keep compiling.
+target_compile_features(terrane_client PRIVATE cxx_std_23 INTERFACE cxx_std_20)
 # The application's warnings are not for this code.
-target_compile_options(terrane_client PRIVATE -w ${TERRANE_PROCESSOR_OPTIONS})
+target_compile_options(terrane_client PRIVATE -w ${TERRANE_PROCESSOR_OPTIONS} INTERFACE ${TERRANE_CLIENT_OPTIONS})
 target_link_libraries(terrane_client PUBLIC ${TERRANE_CLIENT_LIBRARIES}
                                      PRIVATE PkgConfig::BSON re2::re2 PkgConfig::XXHASH)
 

@@ -26,6 +26,9 @@ endfunction()
 set(TERRANE_CLIENT_PROTOS access changes cluster common condition documents frames metadata_state nodes placement
     rpc_status transactions)
 
+# Debian's Abseil includes <ciso646>, whose #warning must not stop an application that has -Werror.
+set(TERRANE_CLIENT_OPTIONS $<$<COMPILE_LANGUAGE:CXX>:-Wno-error=cpp>)
+
 set(TERRANE_CLIENT_LIBRARIES
     absl::flat_hash_map absl::status absl::statusor absl::str_format absl::strings absl::synchronization absl::time
     gRPC::grpc++ gRPC::grpc++_reflection protobuf::libprotobuf OpenSSL::SSL Threads::Threads)

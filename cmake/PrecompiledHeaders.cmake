@@ -47,6 +47,9 @@ endfunction()
 # For a target with the options of the product. Call it after target_link_libraries and terrane_units.
 # gcc accepts headers that were precompiled with another -O, but can crash on them. So hot code has its own.
 function(terrane_precompiled target)
+  if(CMAKE_DISABLE_PRECOMPILE_HEADERS)
+    return()
+  endif()
   terrane_uses_rpc(${target} uses_rpc)
   get_target_property(hot ${target} TERRANE_HOT)
   if(uses_rpc AND hot)

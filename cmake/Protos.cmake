@@ -15,7 +15,7 @@ function(terrane_protoc directory stem suffix)
     OUTPUT ${directory}/${output}.cc ${directory}/${output}.h
     COMMAND protobuf::protoc -I ${TERRANE_PROTO_ROOT} ${options} ${TERRANE_PROTO_ROOT}/terrane/v1/${stem}.proto
     COMMAND ${CMAKE_COMMAND} -E copy_if_different ${fresh}/${output}.cc ${fresh}/${output}.h ${directory}/terrane/v1
-    DEPENDS ${TERRANE_PROTO_FILES}
+    DEPENDS ${TERRANE_PROTO_FILES} DEPENDS_EXPLICIT_ONLY
     COMMENT "protoc ${stem}.${suffix}.h")
 endfunction()
 
@@ -35,7 +35,7 @@ function(terrane_generate result kind directory)
       set(writer ${CMAKE_CURRENT_FUNCTION_LIST_DIR}/WriteStubs.cmake)
       add_custom_command(OUTPUT ${output}.stubs.cc ${output}.stubs.h
                          COMMAND ${CMAKE_COMMAND} -DPROTO=${proto} -DOUTPUT=${output} -P ${writer}
-                         DEPENDS ${proto} ${writer} COMMENT "write ${stem}.stubs.h")
+                         DEPENDS ${proto} ${writer} DEPENDS_EXPLICIT_ONLY COMMENT "write ${stem}.stubs.h")
       list(APPEND sources ${output}.stubs.cc)
     elseif(has_service)
       find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin REQUIRED)

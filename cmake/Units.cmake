@@ -5,8 +5,11 @@
 set(TERRANE_HOT_OPTIONS $<$<CONFIG:Release>:-O2>)
 
 # gcc collects its garbage first at 1.4 GB, which most units never reach. That saves a twentieth of its time.
-if(TERRANE_UNITS AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+if(TERRANE_UNITS)
   add_compile_options(--param=ggc-min-heapsize=1200000 --param=ggc-min-expand=20)
+else()
+  # Debian's Abseil uses uintptr_t without this header. In a unit, an earlier include brings it.
+  add_compile_options("$<$<COMPILE_LANGUAGE:CXX>:SHELL:-include cstdint>")
 endif()
 
 # terrane_units(target [HOT])
@@ -52,7 +55,7 @@ endfunction()
 # For the libraries whose code runs for each document of a search. These options save about a tenth of its time: a whole
 # folder exceeds what gcc inlines in one unit, and a vector load waits for the two stores that have just written its halves.
 function(terrane_inline_more name)
-  if(TERRANE_UNITS AND CMAKE_BUILD_TYPE STREQUAL Release AND CMAKE_CXX_COMPILER_ID STREQUAL GNU)
+  if(TERRANE_UNITS AND CMAKE_BUILD_TYPE STREQUAL Release)
     target_compile_options(${name} PRIVATE -fno-tree-slp-vectorize --param=inline-unit-growth=120
                                            --param=max-inline-insns-auto=30)
   endif()

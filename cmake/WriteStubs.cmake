@@ -8,7 +8,7 @@
 # The classes are in an inline namespace, so that an application can link gRPC's own stubs beside them.
 #
 # This is a script and no plugin of protoc, so that an application's build needs no further package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 cmake_path(GET PROTO STEM stem)
 file(READ ${PROTO} text)
 string(REGEX REPLACE "//[^\n]*" "" text "${text}")

@@ -10,6 +10,15 @@ if(TARGET terrane-node)
 endif()
 install(TARGETS ${programs} RUNTIME COMPONENT terrane)
 
+# Debian's libstdc++ is older than the compiler's, so the programs bring theirs along.
+execute_process(COMMAND ${CMAKE_CXX_COMPILER} -print-file-name=libstdc++.so.6 OUTPUT_VARIABLE libstdcxx
+                OUTPUT_STRIP_TRAILING_WHITESPACE COMMAND_ERROR_IS_FATAL ANY)
+file(REAL_PATH ${libstdcxx} libstdcxx)
+set(runtime ${CMAKE_CURRENT_BINARY_DIR}/libstdc++.so.6)
+add_custom_command(OUTPUT ${runtime} COMMAND ${CMAKE_STRIP} -o ${runtime} ${libstdcxx} DEPENDS ${libstdcxx})
+install(FILES ${runtime} DESTINATION lib/terrane COMPONENT terrane)
+set_target_properties(${programs} PROPERTIES INSTALL_RPATH $ORIGIN/../lib/terrane BUILD_WITH_INSTALL_RPATH ON)
+
 set(completion ${CMAKE_CURRENT_BINARY_DIR}/completion/terrane)
 add_custom_command(OUTPUT ${completion}
                    COMMAND ${CMAKE_COMMAND} -E make_directory ${CMAKE_CURRENT_BINARY_DIR}/completion
@@ -30,6 +39,7 @@ foreach(library common document frames stubs rpc client proto grpc_stubs)
 endforeach()
 set_target_properties(installed_client PROPERTIES LINKER_LANGUAGE CXX OUTPUT_NAME terrane EXPORT_NAME client)
 target_compile_features(installed_client INTERFACE cxx_std_20)
+target_compile_options(installed_client INTERFACE ${TERRANE_CLIENT_OPTIONS})
 target_link_libraries(installed_client INTERFACE ${TERRANE_CLIENT_LIBRARIES} bson-1.0 re2 xxhash)
 target_include_directories(installed_client INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/terrane>)
 
@@ -56,5 +66,5 @@ install(DIRECTORY ${CMAKE_SOURCE_DIR}/proto/terrane DESTINATION ${CMAKE_INSTALL_
 install(FILES ${legal_files} DESTINATION ${doc_dir}/libterrane-dev COMPONENT development)
 
 # Everything that is installed.
-add_custom_target(installed ALL DEPENDS ${programs} installed_client ${completion})
+add_custom_target(installed ALL DEPENDS ${programs} installed_client ${completion} ${runtime})
 include(Packages.cmake)

@@ -16,6 +16,7 @@ from older_glibc import needed_glibc, supply_arc4random
 
 ROOT = Path(__file__).resolve().parents[1]
 PROGRAMS = ("terrane", "terrane-meta", "terrane-mongod", "terrane-node", "terrane-proxy", "terrane-shard")
+LIBSTDCXX = "libstdc++.so.6"  # the compiler's, which the build has copied
 MARIADB_PLUGINS = "libmariadb3/plugin"  # beside libmariadb; MySQL 8 needs one to log in
 
 
@@ -34,14 +35,14 @@ def loaded_at_run_time() -> dict[str, Path]:
 
 
 def libraries_of(programs: list[Path]) -> dict[str, Path]:
-    """By their names in lib/."""
+    """Those of Debian, by their names in lib/."""
     libraries = loaded_at_run_time()
     for name, path in re.findall(r"^\s+(\S+) => (\S+)", run("ldd", *programs, *libraries.values()), re.M):
         if not path.startswith("/"):
             sys.exit(f"archive: the library {name} is missing")
         libraries[name] = Path(path).resolve()
     of_the_system = {Path(line).name for line in run("dpkg-query", "--listfiles", "libc6", "libgcc-s1").splitlines()}
-    return {name: path for name, path in libraries.items() if Path(name).name not in of_the_system}
+    return {name: path for name, path in libraries.items() if Path(name).name not in {*of_the_system, LIBSTDCXX}}
 
 
 def add_licenses(libraries: list[Path], changes: str, folder: Path) -> None:
@@ -51,8 +52,10 @@ def add_licenses(libraries: list[Path], changes: str, folder: Path) -> None:
     shutil.copytree("/usr/share/common-licenses", folder / "common-licenses")
     for package in packages:
         shutil.copy(f"/usr/share/doc/{package}/copyright", folder / package)
+    shutil.copy("/usr/share/doc/libstdc++6/copyright", folder / "libstdc++")  # the license is the same in each release
     sources = run("dpkg-query", "--show", "--showformat=${Package}: ${source:Package} ${source:Version}\n", *packages)
-    (folder / "README").write_text(f"The libraries are Debian's builds of these source packages. {changes}\n\n{sources}")
+    (folder / "README").write_text(f"libstdc++ is that of GCC {run('c++', '-dumpfullversion').strip()}. The other libraries are "
+                                   f"Debian's builds of these source packages. {changes}\n\n{sources}")
 
 
 def fill(build: Path, top: Path) -> None:
@@ -66,7 +69,8 @@ def fill(build: Path, top: Path) -> None:
     for name, path in libraries.items():
         (top / "lib" / name).parent.mkdir(parents=True, exist_ok=True)
         shutil.copy(path, top / "lib" / name)
-    is_changed = supply_arc4random(top / "lib/libstdc++.so.6")
+    shutil.copy(build / "packaging" / LIBSTDCXX, top / "lib")
+    is_changed = supply_arc4random(top / "lib" / LIBSTDCXX)
     changes = "libstdc++ takes arc4random from a library of Terrane; nothing else is changed." if is_changed else "They are unchanged."
     add_licenses(list(libraries.values()), changes, top / "licenses")
     print(f"archive: it needs glibc {needed_glibc([*top.glob('bin/*'), *top.glob('lib/**/*.so*')])} or newer")

@@ -1,4 +1,4 @@
-"""Lets the archive's libraries run with glibc 2.34, which RHEL 9 has. Of Debian 12's libraries, only libstdc++ is in the way."""
+"""Lets the archive's libraries run with glibc 2.34, which RHEL 9 has. On Debian 12, only libstdc++ can be in the way."""
 import re
 import subprocess
 from pathlib import Path

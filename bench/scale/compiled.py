@@ -16,7 +16,7 @@ def _compile(sources: list[Path], flags: list[str]) -> Path:
     if not result.exists():
         CACHE.mkdir(parents=True, exist_ok=True)
         unfinished = result.with_suffix(f".{os.getpid()}")
-        subprocess.run(["g++", "-std=c++20", "-O2", "-Wall", "-Wextra", "-pthread", sources[0], "-o", unfinished, *flags], check=True)
+        subprocess.run(["g++", "-std=c++23", "-O2", "-Wall", "-Wextra", "-pthread", sources[0], "-o", unfinished, *flags], check=True)
         unfinished.rename(result)
     return result
 

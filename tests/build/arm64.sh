@@ -10,11 +10,12 @@ cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 
 if [[ ! -f $root/installed ]]; then
   # Libraries are those of arm64, and tools those of this machine.
-  packages=$({ packages/names.sh 13 build | grep -vx g++; echo libgtest-dev; echo libgmock-dev; } |
+  packages=$({ packages/names.sh 13 build; echo libgtest-dev; echo libgmock-dev; } |
     sed -E '/^(rapidjson|libcli11)-dev$/! s/-dev$/&:arm64/' | paste -sd,)
   rm -rf --one-file-system "$root"
   mmdebstrap --quiet --variant=minbase --architectures=amd64,arm64 --include="g++-aarch64-linux-gnu,pkgconf:arm64,qemu-user,$packages" \
     trixie "$root" "$(tests/build/debian_mirror.sh)"
+  tests/build/lend_tools.sh "$root"
   mkdir "$root"/{terrane,build}
   touch "$root/installed"
 fi
@@ -27,10 +28,11 @@ mount --rbind /dev "$root/dev"
 mount --rbind /sys "$root/sys"
 mount --bind -o ro . "$root/terrane"
 ip link set lo up
-inside() { env -i HOME=/root PATH=/usr/bin "$(command -v chroot)" "$root" "$@" </dev/null; }
+inside() { env -i HOME=/root PATH=/usr/local/bin:/usr/bin "$(command -v chroot)" "$root" "$@" </dev/null; }
 prints() { local said; said=$(cat); echo "$said"; grep -qE "$1" <<<"$said"; }
 
-inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \
+# Debian has no newer cross compiler.
+inside cmake -S /terrane -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release -DTERRANE_OLDEST_GCC=14 \
   -DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR=aarch64 -DCMAKE_CROSSCOMPILING_EMULATOR=qemu-aarch64 \
   -DCMAKE_C_COMPILER=aarch64-linux-gnu-gcc -DCMAKE_CXX_COMPILER=aarch64-linux-gnu-g++ \
   -DPKG_CONFIG_EXECUTABLE=/usr/bin/aarch64-linux-gnu-pkg-config

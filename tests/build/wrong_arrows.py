@@ -69,7 +69,7 @@ def reachable(library):
 def preprocess(library, text):
     with open(os.path.join(INCLUDES, library)) as file:
         paths = [f"-I{line}" for line in file.read().split("\n") if line]
-    return subprocess.run([COMPILER, "-std=c++20", "-E", "-P", "-x", "c++", "-", *paths], input=text, capture_output=True, text=True)
+    return subprocess.run([COMPILER, "-std=c++23", "-E", "-P", "-x", "c++", "-", *paths], input=text, capture_output=True, text=True)
 
 
 def folder_of(file):

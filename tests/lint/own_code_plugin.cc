@@ -2,7 +2,6 @@
 // there, and then discards what it has found. Checks still see what our code uses of those headers.
 #include <clang-tidy/ClangTidyCheck.h>
 #include <clang-tidy/ClangTidyModule.h>
-#include <clang-tidy/ClangTidyModuleRegistry.h>
 
 #include <set>
 #include <vector>

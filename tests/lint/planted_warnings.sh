@@ -22,7 +22,7 @@ printf 'def double(value):\n    return 2 * value\n' >"$work/planted.py"
 printf '%s\n' '#!/bin/bash' "rm \$1" >"$work/planted.sh"  # $1 is not quoted
 # clang-tidy asks this for the compiler's flags.
 for name in planted first second third; do
-  printf '{"directory": "%s", "file": "%s", "command": "c++ -std=c++20 -o out.o -c %s"}\n' "$work" $name.cc "$work/$name.cc"
+  printf '{"directory": "%s", "file": "%s", "command": "c++ -std=c++23 -o out.o -c %s"}\n' "$work" $name.cc "$work/$name.cc"
 done | paste -sd, | sed 's/.*/[&]/' >"$work/compile_commands.json"
 cp .clang-tidy "$work/"
 
@@ -62,8 +62,8 @@ for declaration in 'std::mutex mutex_;' 'mutable Mutex mutex_;'; do
 done
 
 # Three files that can share a translation unit. A wrapper counts the runs of clang-tidy.
-printf '#!/bin/sh\necho >>"%s"\nexec "%s" "$@"\n' "$work/runs" "$(command -v clang-tidy)" >"$work/clang-tidy"
-chmod +x "$work/clang-tidy"
+printf '#!/bin/sh\necho >>"%s"\nexec "%s" "$@"\n' "$work/runs" "$(command -v clang-tidy-22)" >"$work/clang-tidy-22"
+chmod +x "$work/clang-tidy-22"
 printf '#pragma once\nnamespace library {\nint Get();\n}\n' >"$work/library.h"
 printf '#include "library.h"\nstatic int taken = 1;' >"$work/first.cc"  # no newline at the end
 printf '%s\n' '#include "library.h"' 'using library::Get;' 'namespace lib = library;' \

@@ -22,6 +22,7 @@ from inputs import hash_of
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+TIDY = "clang-tidy-22"
 CONFIG = ROOT / ".clang-tidy"
 RECORD_HEADER = "# The units that clang-tidy has passed: first file, and hash of all inputs. ./dev lint writes this file.\n"
 # At an #undef, readability-duplicate-include forgets the includes that it has seen.
@@ -72,18 +73,15 @@ def plan(build: Path, files: list[Path]) -> list[Unit]:
 
 
 def with_precompiled(unit: Unit, headers: str | None) -> Unit:
-    """clang refuses precompiled headers whose predefined macros differ, so the flags that define such macros go.
-
-    With C++20's modules, clang-tidy 14 would read all the precompiled headers once more.
-    """
-    if not headers or "-std=c++20" not in unit.command:
+    """clang refuses precompiled headers whose predefined macros differ, so the flags that define such macros go."""
+    if not headers or "-std=c++23" not in unit.command:
         return unit
     flags = [word for word in unit.command if not re.fullmatch(r"-O.|-fPI[CE]|-pthread", word)]
-    return replace(unit, command=(*flags, "-Xclang", "-fno-cxx-modules", "-include-pch", headers))
+    return replace(unit, command=(*flags, "-include-pch", headers))
 
 
 def tidy(build: Path, options: list[str], file: Path) -> tuple[bool, str]:
-    result = subprocess.run(["clang-tidy", "-p", str(build), "--quiet", *options, str(file)],
+    result = subprocess.run([TIDY, "-p", str(build), "--quiet", *options, str(file)],
                             stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, errors="replace")
     return result.returncode == 0, re.sub(r"(?m)^\d+ .* generated\.\n", "", result.stdout)
 
@@ -130,20 +128,22 @@ def check(build: Path, options: list[str], unit: Unit) -> bool:
 
 
 def checks_in_use() -> str:
-    version = re.findall(r"version (\d+)", subprocess.check_output(["clang-tidy", "--version"], text=True))
+    version = re.findall(r"version (\d+)", subprocess.check_output([TIDY, "--version"], text=True))
     return "".join([*version, CONFIG.read_text(), (HERE / "tidy.py").read_text(), (HERE / "own_code_plugin.cc").read_text()])
 
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--plugin", help="own_code_plugin.cc, compiled")
-    parser.add_argument("--precompiled", help="headers of libraries, compiled for C++20")
+    parser.add_argument("--precompiled", help="headers of libraries, compiled for C++23")
     parser.add_argument("--passed", type=Path, help="skip the units of this record, and write it anew")
     parser.add_argument("build", type=Path)
     parser.add_argument("header_filter")
     parser.add_argument("files", type=Path, nargs="*")
     given = parser.parse_args()
-    options = [f"--header-filter={given.header_filter}"]
+    # By itself, clang would take the standard library of Debian's older GCC.
+    libgcc = subprocess.check_output([os.environ.get("CXX", "c++"), "-print-libgcc-file-name"], text=True)
+    options = [f"--header-filter={given.header_filter}", f"--extra-arg=--gcc-install-dir={os.path.dirname(libgcc)}"]
     if given.plugin:
         options += [f"--load={given.plugin}", "--checks=terrane-own-code"]
     os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # syntax trees are quicker to walk in huge pages

@@ -5,6 +5,7 @@ its build, and none of Terrane's options to its own files.
 usage: fetched.py SOURCE
 """
 import json
+import re
 import subprocess
 import sys
 import tempfile
@@ -16,7 +17,7 @@ SOURCE = Path(sys.argv[1]).resolve()
 
 # Its targets have the names of Terrane's own libraries.
 APPLICATION = """
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(application LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)
 include(FetchContent)
@@ -40,12 +41,15 @@ with tempfile.TemporaryDirectory(prefix="terrane-fetched-") as directory:
     (work / "CMakeLists.txt").write_text(APPLICATION.format(url=make_repository(SOURCE, work / "repository")))
     run("cmake", "-G", "Ninja", "-S", work, "-B", build, "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON")
     commands = {Path(entry["file"]): entry["command"] for entry in json.loads((build / "compile_commands.json").read_text())}
+    # A unit includes the sources of its folder.
+    units = "".join(file.read_text() for file in commands if file.parent.name == "Unity")
 
 own = [command for file, command in commands.items() if file.name == "own.cc"]
 assert own, "the application is not built"
 for command in own:
     for option in ("-Werror", "-Wall", "-O2", "-g1", "ccache"):
         assert option not in command, f"{option} is used for the application's own files: {command}"
-folders = {file.parent.name for file in commands if "_deps/terrane-src/src" in str(file)}
-assert folders <= {"common", "document", "rpc", "client"}, f"more than the client is built: {folders}"
+folders = set(re.findall(r"_deps/terrane-src/src/(\S+)/\w+\.c", " ".join([units, *map(str, commands)])))
+of_client = re.compile(r"(client|common|net/(frames|rpc|stubs)|document(?!/(geo|pipeline|text)))(/.*)?")
+assert folders and all(map(of_client.fullmatch, folders)), f"more than the client is built: {folders}"
 assert any("terrane" in str(file) for file in commands), "the client is not built"

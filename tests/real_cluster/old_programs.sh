@@ -33,7 +33,8 @@ build() {
   # The programs need neither the tests nor their libraries.
   sed -i -E '/add_subdirectory\((tests|bench)\)/d; s/-O2 -g1/-O1 -w/' CMakeLists.txt
   sed -i '/find_package(benchmark/d' cmake/Dependencies.cmake
-  { cmake --preset release && ninja -C build/release -j "$(nproc)" "${programs[@]}"; } >"$directory/log" 2>&1 ||
+  # The releases were made with Debian's own compiler and CMake.
+  (export PATH=/usr/bin:/bin && unset CC CXX && cmake --preset release && ninja -C build/release -j "$(nproc)" "${programs[@]}") >"$directory/log" 2>&1 ||
     missing "commit $commit does not build on this system: see $directory/log"
   for program in "${programs[@]}"; do
     strip -o "$directory/$program" "build/release/bin/$program"

@@ -9,7 +9,7 @@ seeds=${SEEDS:-1000}
 compiler=${CXX:-g++}
 work=${WORK:-$(mktemp -d)}
 [[ -n ${WORK:-} ]] || trap 'rm -rf "$work"' EXIT
-flags=(-std=c++20 -O1 -w)
+flags=(-std=c++23 -O1 -w)
 
 # Each file would spend most of its time in the standard headers.
 mkdir -p "$work"

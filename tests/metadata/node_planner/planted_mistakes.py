@@ -30,7 +30,7 @@ OF_REGIONS = {
 
 
 def main() -> int:
-    compiler = [sys.argv[1] if len(sys.argv) > 1 else "g++", "-std=c++20", "-w"]
+    compiler = [sys.argv[1] if len(sys.argv) > 1 else "g++", "-std=c++23", "-w"]
     libraries = subprocess.check_output(["pkg-config", "--libs", "absl_statusor", "absl_str_format", "absl_time"], text=True).split()
     missed = 0
     with tempfile.TemporaryDirectory(prefix="terrane-planted-") as directory:
