@@ -3,7 +3,7 @@
 #include <clang-tidy/ClangTidyCheck.h>
 #include <clang-tidy/ClangTidyModule.h>
 
-#include <set>
+#include <algorithm>
 #include <vector>
 
 namespace {
@@ -33,15 +33,24 @@ class OwnCode final : public clang::tidy::ClangTidyCheck {
       if (is_ours) scope.push_back(declaration);
       AddClasses(declaration, is_ours ? &ours : &theirs);
     }
-    // bugprone-forward-declaration-namespace compares our declarations with all classes of the same name.
-    std::set<const clang::IdentifierInfo*> undefined;
-    for (const clang::CXXRecordDecl* record : ours) {
-      if (!record->hasDefinition()) undefined.insert(record->getIdentifier());
-    }
-    for (clang::CXXRecordDecl* record : theirs) {
-      if (undefined.count(record->getIdentifier()) != 0) scope.push_back(record);
-    }
+    ReportWrongNamespaces(ours, theirs);
     result.Context->setTraversalScope(scope);
+  }
+
+ private:
+  // What bugprone-forward-declaration-namespace would find, if clang-tidy showed it the classes of system headers.
+  void ReportWrongNamespaces(const std::vector<clang::CXXRecordDecl*>& ours,
+                             const std::vector<clang::CXXRecordDecl*>& theirs) {
+    for (const clang::CXXRecordDecl* record : ours) {
+      if (record->hasDefinition() || record->isReferenced() || record->isImplicit()) continue;
+      const auto is_namesake = [&](const clang::CXXRecordDecl* other) {
+        return other->getIdentifier() == record->getIdentifier() &&
+               other->getCanonicalDecl() != record->getCanonicalDecl();
+      };
+      if (std::ranges::any_of(theirs, is_namesake))
+        diag(record->getLocation(), "%0 is unused, and a library has a class of that name in another namespace")
+            << record;
+    }
   }
 };
 

@@ -95,6 +95,6 @@ expect PassesWhenNamesClash 3 '' 'static int taken = 2;'
 expect FindsWarningWhenNamesClash 3 'second.cc:2 modernize-use-nullptr' 'static int* taken = 0;'
 expect FindsMisuseOfLibraryType 1 'second.cc:3 readability-container-size-empty' \
   '#include <vector>\nbool None(const std::vector<int>& all) { return all.size() == 0; }'
-expect FindsLibraryClassInWrongNamespace 1 'second.cc:3 bugprone-forward-declaration-namespace' \
+expect FindsLibraryClassInWrongNamespace 1 'second.cc:3 terrane-own-code' \
   '#include <new>\nclass bad_alloc;  // NOLINT(readability-identifier-naming)'
 expect FindsCompileError 3 'second.cc:2 clang-diagnostic-error' 'int second = undeclared;'
