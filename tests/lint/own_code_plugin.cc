@@ -1,5 +1,5 @@
-// A plugin of clang-tidy that leads all checks past the declarations of system headers. clang-tidy spends most of its time
-// there, and then discards what it has found. Checks still see what our code uses of those headers.
+// A plugin of clang-tidy that limits all checks to our own declarations. It also reports a library's class that our code
+// declares in the wrong namespace, because clang-tidy hides system headers from its own check for that.
 #include <clang-tidy/ClangTidyCheck.h>
 #include <clang-tidy/ClangTidyModule.h>
 
