@@ -13,6 +13,8 @@ namespace {
 
 // A deletion is as much work as copying so many bytes.
 constexpr int64_t kBytesForADeletion = 400;
+// A move of so many table files costs much more than the flush that frees them.
+constexpr uint64_t kFilesWorthAFlush = 4;
 
 // UINT64_MAX: there is no view.
 uint64_t SequenceOfOldestView(const Database& database) {
@@ -86,6 +88,7 @@ Janitor::Janitor(std::shared_ptr<CopyReferenceTable> references, std::function<s
     : references_(std::move(references)),
       database_(std::move(database)),
       pace_(std::move(pace)),
+      flush_(kFilesWorthAFlush * pace_.table_file_bytes),
       thread_([this] { Run(); }) {}
 
 Janitor::~Janitor() {
@@ -258,7 +261,7 @@ void Janitor::Run() {
   }
 }
 
-absl::Status Janitor::FlushFor(const Database& database, const Drop& drop) {
+absl::Status Janitor::FlushFor(const Database& database, const Drop& drop, uint64_t freed_bytes) {
   constexpr std::chrono::milliseconds kForMoreDrops(200);  // that can share the flush
   std::unique_lock lock(mutex_);
   const uint64_t before = scheduled_;
@@ -275,7 +278,7 @@ absl::Status Janitor::FlushFor(const Database& database, const Drop& drop) {
       return MakeStatus(absl::StatusCode::kCancelled, "the removal was interrupted");
     const uint64_t scheduled = scheduled_;
     lock.unlock();
-    TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, "flushing before a drop"));
+    TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, "flushing before a drop", freed_bytes));
     if (durable) flushed_for_ = scheduled;
   }
   return absl::OkStatus();
@@ -298,7 +301,7 @@ absl::Status Janitor::DropWhole(Database& database, const Drop& drop) {
   if (deleted) return absl::OkStatus();
   // Files are deleted durably at once. So everything written before must be durable first, above all the entry that
   // allows this.
-  TERRANE_RETURN_IF_ERROR(FlushFor(database, drop));
+  TERRANE_RETURN_IF_ERROR(FlushFor(database, drop, EstimateRange(database, Family::kDocuments, range)));
   rocksdb::WriteBatch rest;
   for (Family family : kCopyFamilies) {
     if (drop.keeps_retries && family == Family::kRetries) continue;
@@ -333,7 +336,7 @@ absl::Status Janitor::DropParts(Database& database, const std::vector<Drop>& par
   };
 
   // Files are changed durably at once. So the entries that allow this must be durable first.
-  if (by_files) TERRANE_RETURN_IF_ERROR(FlushFor(database, last));
+  if (by_files) TERRANE_RETURN_IF_ERROR(FlushFor(database, last, bytes));
   // For a smaller share, the deletions are less work than writing all other entries again.
   if (constexpr uint64_t kLeastShare = 16; by_files && bytes >= last.copy_bytes / kLeastShare) {
     const DroppedEntries dropped{copy, is_dropped, [this, copy](int64_t read) { return Worked(copy, read); }};

@@ -83,7 +83,7 @@ class Janitor {
   std::vector<Drop> TakeRunnable(const Circumstances& now);
   void Remove(std::vector<Drop> drops);
   // Returns when all is durable that was written before this drop was scheduled.
-  absl::Status FlushFor(const Database& database, const Drop& drop);
+  absl::Status FlushFor(const Database& database, const Drop& drop, uint64_t freed_bytes);
   absl::Status DropWhole(Database& database, const Drop& drop);
   // Deletes the files that lie within the range, and then the keys that are left.
   static absl::Status DropRange(Database& database, Family family, const RawRange& range, rocksdb::WriteBatch* rest);

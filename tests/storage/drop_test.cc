@@ -2,6 +2,7 @@
 #include "common/base/random.h"
 #include "storage/keys.h"
 #include "support.h"
+#include "support/time_limits.h"
 
 namespace terrane::storage {
 namespace {
@@ -114,6 +115,16 @@ TEST_F(LargePartTest, GoesByFilesWithItsIndexEntries) {
     EXPECT_EQ(View(kCopy)->FindRetry(std::span(&kCopy, 1), kSession, 2999)->size(), 0U);
     ASSERT_NO_FATAL_FAILURE(Open());
   }
+}
+
+TEST_F(LargePartTest, DoesNotWaitForALaterFlushOfABusyStore) {
+  options_.table_file_bytes = 1 << 20;
+  ASSERT_NO_FATAL_FAILURE(Open());
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_OK(Drop(kCopy, KeyRange{Key(0), Key(2000)}));
+  Fill(kNeighbour, 100, 200);
+  ASSERT_OK(Drop(kCopy));
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(15)));
 }
 
 TEST_F(LargePartTest, T34_WaitsForOlderViews) {
