@@ -142,7 +142,11 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
   } else if (auto* verify = std::get_if<v1::VerifyStatus>(&*answer)) {
     const bool again = seen.verify && seen.verify->done() && !seen.verify->equal();
     if (again) ++seen.verify_restarts;
-    if (verify->bytes() > (seen.verify ? seen.verify->bytes() : 0)) last_progress = now;
+    if (verify->bytes() > (seen.verify ? seen.verify->bytes() : 0)) {
+      last_progress = now;
+      const std::chrono::duration<double> lasted = now - seen.stage_seen;
+      if (lasted.count() > 0) hashed_bytes_per_s = static_cast<double>(verify->bytes()) / lasted.count();
+    }
     seen.verify = std::move(*verify);
   } else if (auto* indexes = std::get_if<v1::IndexesStatus>(&*answer)) {
     // Writes of applications raise both numbers.
@@ -162,10 +166,11 @@ void MoveTask::Answered(StepKind kind, MonotonicTime sent, MonotonicTime now, ab
 
 MoveWork MoveTask::Work() const {
   constexpr double kNearItsLimit = 0.8;
-  MoveWork work{.stage = StageOf(record), .bytes_per_s = bytes_per_s};
+  MoveWork work{.stage = StageOf(record), .bytes_per_s = bytes_per_s, .hashed_bytes_per_s = hashed_bytes_per_s};
   const bool has_error = work.stage == Stage::kCopying && seen.import && !seen.import->error().empty();
   work.stands_still = record.paused() || seen.target_silent || seen.source_silent || has_error;
   work.is_limited = limit_mb_per_s > 0 && bytes_per_s >= kNearItsLimit * 1e6 * limit_mb_per_s;
+  work.is_governed = was_held_by_source || was_held_by_target;
   work.is_held_only_by_source = was_held_by_source && !was_held_by_target;
   const bool has_indexes = work.stage > Stage::kVerifying || (seen.indexes && seen.indexes->settled());
   work.indexes = has_indexes || record.reverses() != 0 ? 0 : static_cast<int>(seen.context.indexes.size());
@@ -174,6 +179,7 @@ MoveWork MoveTask::Work() const {
   if (!seen.import) return work;
   work.bytes = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));
   work.copied_bytes = static_cast<double>(seen.import->bytes());
+  if (work.stage > Stage::kCopying && seen.import->mb_per_s() > 0) work.bytes_per_s = 1e6 * seen.import->mb_per_s();
   work.copied_documents = static_cast<double>(seen.import->documents());
   if (work.stage == Stage::kVerifying) work.hash_seconds_left = HashSecondsLeft(record, seen, work.bytes);
   return work;

@@ -30,6 +30,7 @@ struct MoveTask {
   std::string waiting;
   // When the target last told of more hashed or indexed data in this stage.
   std::optional<MonotonicTime> last_progress;
+  double hashed_bytes_per_s = 0;
   // As they were during the copy:
   double bytes_per_s = 0;
   double limit_mb_per_s = 0;

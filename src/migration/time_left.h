@@ -19,12 +19,14 @@ struct MoveWork {
   double bytes = 0;
   double copied_bytes = 0;
   double copied_documents = 0;
-  double bytes_per_s = 0;               // of its copy, over the last seconds
+  double bytes_per_s = 0;               // of its copy: over the last seconds, and the mean once it has ended
   bool is_limited = false;              // by an operator's rate, which concerns only the copy
+  bool is_governed = false;             // a governor has held its copy back
   bool is_held_only_by_source = false;  // by its governor, which does not slow the target's indexes down
   int indexes = 0;                      // that the target has not built yet
   double hashed_bytes = 0;
-  double hash_seconds_left = 0;  // this field and the next: as measured
+  double hashed_bytes_per_s = 0;  // this field and the next two: as measured
+  double hash_seconds_left = 0;
   double index_seconds_left = 0;
 };
 

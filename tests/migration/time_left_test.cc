@@ -27,14 +27,14 @@ TEST(TimeLeftTest, AMoveWaitsForAllCopiesAndThenForItsTurn) {
 }
 
 TEST(TimeLeftTest, TheIndexesOfTheWholeCopyCount) {
-  EXPECT_DOUBLE_EQ(SecondsLeft(BatchThatHasBegun(5), 0, 2), 25 + 22.5 + 5);
+  EXPECT_DOUBLE_EQ(SecondsLeft(BatchThatHasBegun(5), 0, 2), 25 + 27 + 5);
 }
 
 TEST(TimeLeftTest, AnIdleTargetBuildsTheIndexesAtFullSpeedBesideTheFirstHashes) {
   std::vector<MoveWork> batch = BatchThatHasBegun(10);
   batch[0].is_held_only_by_source = batch[1].is_held_only_by_source = true;
-  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 25 + 7.5);
-  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 2, 2), 25 + 7.5 + 5);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 25 + 9);
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 2, 2), 25 + 9 + 5);
 }
 
 TEST(TimeLeftTest, AWaitingMoveTakesOverWhatTheWorkingOnesMeasure) {
@@ -49,9 +49,28 @@ TEST(TimeLeftTest, AWaitingMoveTakesOverWhatTheWorkingOnesMeasure) {
   EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 2), 40 + 5);
 }
 
+TEST(TimeLeftTest, LaterMovesHashAsFastAsTheLastOne) {
+  std::vector<MoveWork> batch(4, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6});
+  batch[0] = {.stage = Stage::kCommitted, .bytes = 100e6, .bytes_per_s = 10e6, .hashed_bytes_per_s = 200e6};
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 1), 3 * 0.5);
+}
+
 TEST(TimeLeftTest, AnOperatorsLimitSlowsOnlyTheCopy) {
   const MoveWork move{.stage = Stage::kCopying, .bytes = 100e6, .bytes_per_s = 1e6, .is_limited = true};
   EXPECT_DOUBLE_EQ(SecondsLeft({&move, 1}, 0, 1), 100.5);
+}
+
+TEST(TimeLeftTest, ACopyThatHasJustBegunHardlyChangesTheRate) {
+  std::vector<MoveWork> batch(3, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6});
+  batch[2] = {.stage = Stage::kCopying, .bytes = 100e6, .copied_bytes = 0.1e6, .bytes_per_s = 1e6};
+  EXPECT_NEAR(SecondsLeft(batch, 0, 1), 10 + 5, 0.1);
+}
+
+TEST(TimeLeftTest, IsUnknownUntilTheGovernorHasFoundThePace) {
+  MoveWork move{.stage = Stage::kCopying, .bytes = 100e6, .copied_bytes = 2e6, .bytes_per_s = 1e6, .is_governed = true};
+  EXPECT_EQ(SecondsLeft({&move, 1}, 0, 1), 0);
+  move.copied_bytes = 10e6;
+  EXPECT_DOUBLE_EQ(SecondsLeft({&move, 1}, 0, 1), 90 + 50);
 }
 
 TEST(TimeLeftTest, IsUnknownWhileACopyOfTheBatchStandsStill) {

@@ -251,6 +251,19 @@ TEST_F(IndexBuildTest, SharesOnePassWithAnIndexThatComesSoonAfter) {
   ExpectComplete();
 }
 
+TEST_F(IndexBuildTest, CountsTheProofInItsProgress) {
+  Define({by_n_});
+  Advance();
+  double after_last_file = 0;
+  while (State().Has(v1::CopyIndex::SORTING)) {
+    const auto entry = Work();
+    if (entry && entry->index_build_step().files_size() > 0) after_last_file = steps_->Progress().value_or(0);
+    if (entry) Propose(*entry);
+  }
+  EXPECT_GT(after_last_file, 0.5);
+  EXPECT_LT(after_last_file, 0.9);
+}
+
 TEST_F(IndexBuildTest, T62_KeepsNoEntryOfAChunkThatLeftDuringTheBuild) {
   Define({by_n_});
   Advance();

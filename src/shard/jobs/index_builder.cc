@@ -209,7 +209,8 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   }
   MutexLock lock(mutex_);
   Report& report = reports_[copy];
-  if (progress < report.progress) build.sorted_for = {};
+  // The sort has begun again. Smaller steps back come from documents that differ from the earlier ones.
+  if (progress < report.progress / 2) build.sorted_for = {};
   const double took_ms = std::chrono::duration<double, std::milli>(build.sorted_for).count();
   report.progress = progress;
   report.left_ms = progress > 0 ? 1 + static_cast<int64_t>(took_ms * (1 - progress) / progress) : 0;

@@ -41,6 +41,7 @@ class IndexProof {
   // After the last file: reads about so many bytes more, and returns how many it has read.
   absl::StatusOr<size_t> Sum(size_t bytes);
   bool has_summed() const { return has_summed_; }
+  int64_t summed_entries() const { return sum_.count; }
   // `scanned` is the sum of the scan. False: only a new sort can tell whether an entry is wrong.
   bool Fits(const storage::Digest& scanned) const { return sum_ == scanned; }
 

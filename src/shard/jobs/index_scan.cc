@@ -52,6 +52,7 @@ absl::StatusOr<size_t> IndexScan::Advance(const Ownership& ownership, std::span<
 absl::Status IndexScan::AddDocument(const DocumentPlace& place, std::string_view document,
                                     std::span<const document::IndexKey* const> keys) {
   ++documents_read_;
+  document_bytes_ += document.size();
   for (size_t i = 0; i < keys.size(); ++i) {
     Findings& findings = findings_[i];
     if (keys[i] == nullptr || !findings.problem.empty()) continue;

@@ -49,6 +49,7 @@ class IndexScan {
   storage::EntrySorter& sorter() { return sorter_; }
   const Findings& findings(size_t index) const { return findings_[index]; }
   int64_t documents() const { return documents_read_; }
+  size_t document_bytes() const { return document_bytes_; }
   int64_t entries() const { return entries_; }
   size_t entry_bytes() const { return entry_bytes_; }
 
@@ -68,6 +69,7 @@ class IndexScan {
   size_t slices_ = 0;
   bool is_done_ = false;
   int64_t documents_read_ = 0;
+  size_t document_bytes_ = 0;
   int64_t entries_ = 0;
   size_t entry_bytes_ = 0;
 };

@@ -18,7 +18,10 @@ namespace terrane::shard {
 namespace v1 = terrane::v1;
 namespace {
 
-constexpr double kShareOfTheScan = 0.6;
+// For the progress: each stage takes as long for one entry as the scan takes for so many bytes of documents.
+constexpr double kTimeToSortAnEntry = 400;
+constexpr double kTimeToWriteAnEntry = 700;
+constexpr double kTimeToProveAnEntry = 250;
 // Scans side by side wait for each other after so many slices.
 constexpr size_t kSlicesOfARound = 32;
 // One merge cannot keep more writers busy.
@@ -64,11 +67,15 @@ void IndexSort::Rest() {
 }
 
 double IndexSort::Progress(int64_t documents) const {
-  const auto share = [](int64_t part, int64_t all) {
-    return part >= all ? 1 : static_cast<double>(part) / static_cast<double>(all);
-  };
-  return is_scanned_ ? kShareOfTheScan + (1 - kShareOfTheScan) * share(passed_, entries_)
-                     : kShareOfTheScan * share(scanned_, documents);
+  const auto entries = static_cast<double>(entries_);
+  const double scan = static_cast<double>(document_bytes_) + kTimeToSortAnEntry * entries;
+  if (scan == 0) return is_scanned_ ? 1 : 0;
+  double done = scan + kTimeToWriteAnEntry * static_cast<double>(passed_);
+  for (const Target& target : targets_)
+    done += kTimeToProveAnEntry * static_cast<double>(target.proof.summed_entries());
+  const double scanned_share =
+      is_scanned_ || scanned_ >= documents ? 1 : static_cast<double>(scanned_) / static_cast<double>(documents);
+  return std::min(1.0, scanned_share * done / (scan + (kTimeToWriteAnEntry + kTimeToProveAnEntry) * entries));
 }
 
 // A build gives up before the writes of applications would be refused.
@@ -168,10 +175,11 @@ absl::Status IndexSort::Scan(const Ownership& ownership, const Worked& worked) {
 
 void IndexSort::CollectFindings() {
   scanned_ = entries_ = 0;
-  scanned_bytes_ = 0;
+  scanned_bytes_ = document_bytes_ = 0;
   for (Target& target : targets_) target.findings.sum = {};
   for (const auto& scan : scans_) {
     scanned_ += scan->documents();
+    document_bytes_ += scan->document_bytes();
     entries_ += scan->entries();
     scanned_bytes_ += scan->entry_bytes();
     for (size_t i = 0; i < targets_.size(); ++i) {

@@ -104,7 +104,8 @@ class IndexSort {
 
   std::vector<std::unique_ptr<IndexScan>> scans_;  // empty before the first slice, and after the disk was full
   bool is_scanned_ = false;
-  int64_t scanned_ = 0;       // documents
+  int64_t scanned_ = 0;  // documents
+  size_t document_bytes_ = 0;
   size_t scanned_bytes_ = 0;  // of entries
   int64_t entries_ = 0;
   int64_t passed_ = 0;  // entries
