@@ -5,7 +5,7 @@
 
 namespace terrane {
 
-inline constexpr int64_t kUsualAddedLatencyMs = 3;
+inline constexpr int64_t kUsualAddedLatencyMs = 5;
 inline constexpr int64_t kUsualLeastMbPerSecond = 30;
 inline constexpr int64_t kUsualLeastMbPerSecondOfCore = 8;
 

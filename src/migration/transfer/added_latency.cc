@@ -12,6 +12,8 @@ constexpr uint64_t kEnoughBusy = 200;
 // After that time, it makes do with fewer. A kind with even fewer requests is not measured.
 constexpr int kMostCycles = 4;
 constexpr uint64_t kLeastBusy = 50;
+// While a few slow requests may be chance, it collects further ones for so long.
+constexpr int kMostCyclesInDoubt = 20;
 constexpr uint64_t kEnoughQuiet = 500;
 constexpr uint64_t kLeastQuiet = 5;
 // Two measurements of the same requests can differ by so much.
@@ -55,12 +57,15 @@ void AddedLatency::AddQuiet(const Histogram& quiet_us) {
 }
 
 double AddedLatency::Compare(double allowed_us) {
-  const auto busy_us = static_cast<double>(busy_us_.Percentile(SurePercentile(busy_us_.Count())));
-  const auto quiet_us = static_cast<double>(quiet_us_.Percentile(kPercentile));
   // The moves cannot have added more than the requests have taken.
-  wants_pause_ = busy_us > allowed_us;
+  wants_pause_ = static_cast<double>(busy_us_.Percentile(kPercentile)) > allowed_us;
   if (wants_pause_ && quiet_us_.Count() < kLeastQuiet) return 1;
-  return (busy_us - quiet_us) / (std::max(allowed_us, kNoiseRatio * quiet_us) + kNoiseUs);
+  const auto quiet_us = static_cast<double>(quiet_us_.Percentile(kPercentile));
+  const auto part_at = [&](double percentile) {
+    return (static_cast<double>(busy_us_.Percentile(percentile)) - quiet_us) /
+           (std::max(allowed_us, kNoiseRatio * quiet_us) + kNoiseUs);
+  };
+  return std::max(part_at(SurePercentile(busy_us_.Count())), std::min(part_at(kPercentile), 1.0));
 }
 
 double AddedLatency::Update(const Histogram& quiet_us, const Histogram& busy_us, double allowed_us) {
@@ -73,6 +78,7 @@ double AddedLatency::Update(const Histogram& quiet_us, const Histogram& busy_us,
     return 0;
   }
   last_part_ = Compare(allowed_us);
+  if (last_part_ == 1 && cycles_ < kMostCyclesInDoubt) return 1;
   busy_us_.Reset();
   cycles_ = 0;
   return last_part_;

@@ -23,7 +23,8 @@ struct RequestLatencies {
 class AddedLatency {
  public:
   // Takes the requests of one of the governor's cycles: those that have ended during the pause of the moves, and the others.
-  // Returns the part of `allowed_us` that the moves add. Above 1, they miss the goal. 1: it is not known yet.
+  // Returns the part of `allowed_us` that the moves add. Above 1, they miss the goal. Exactly 1: they seem to miss it,
+  // but that may be chance, or there is nothing to compare with yet.
   double Update(const Histogram& quiet_us, const Histogram& busy_us, double allowed_us);
   void Reset();
 
@@ -36,7 +37,7 @@ class AddedLatency {
 
   Histogram quiet_us_;         // of the last pauses
   Histogram newest_quiet_us_;  // a part of those; it replaces them when it is large enough
-  Histogram busy_us_;          // since the last comparison
+  Histogram busy_us_;          // since the last comparison that left no doubt
   int cycles_ = 0;             // the same
   double last_part_ = 0;
   bool wants_pause_ = false;

@@ -18,12 +18,14 @@
 namespace terrane::shard {
 namespace {
 
+constexpr int32_t kLowNice = 5;
+
 // The kernel's struct sched_attr, which the C library of Debian 12 lacks.
 struct Scheduling {
   uint32_t size = sizeof(Scheduling);
   uint32_t policy = SCHED_BATCH;
   uint64_t flags = 0;
-  int32_t nice = 5;
+  int32_t nice = kLowNice;
   uint32_t priority = 0;
   // From Linux 6.12 on, a thread with a long time slice gives way at once when one with a short slice wakes.
   uint64_t slice_ns = 20'000'000;
@@ -32,10 +34,14 @@ struct Scheduling {
 };
 
 thread_local uint32_t present_policy = SCHED_OTHER;
+thread_local int32_t present_nice = 0;
 
-bool SetPolicy(uint32_t policy) {
-  if (std::exchange(present_policy, policy) == policy) return true;
-  const Scheduling scheduling{.policy = policy};
+// It does not repeat a call that has failed.
+bool SetPolicy(uint32_t policy, int32_t nice = kLowNice) {
+  if (present_policy == policy && present_nice == nice) return true;
+  present_policy = policy;
+  present_nice = nice;
+  const Scheduling scheduling{.policy = policy, .nice = nice};
   return syscall(SYS_sched_setattr, 0, &scheduling, 0) == 0;
 }
 
@@ -72,25 +78,28 @@ int ThreadsOfOneJob() {
 }
 
 void YieldToRequests() {
-  if (!SetPolicy(SCHED_BATCH)) setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)), Scheduling().nice);
+  if (!SetPolicy(SCHED_BATCH)) setpriority(PRIO_PROCESS, static_cast<id_t>(syscall(SYS_gettid)), kLowNice);
 }
 
-void PreferIdleCores(bool prefer) {
+void ChoosePriority(Priority priority) {
   constexpr std::chrono::milliseconds kBetweenLooks(300);
   constexpr std::chrono::seconds kAfterStarving(3);
   thread_local MonotonicTime looked{0};
   thread_local MonotonicTime next_look{0};
   thread_local std::optional<std::chrono::nanoseconds> waited;
   const MonotonicTime now = Clock::System()->Now();
-  if (!prefer) {
+  if (priority != Priority::kIdleCores) {
     prefers_idle = false;
   } else if (now >= next_look && MayLeaveIdleCores()) {
     const auto before = std::exchange(waited, WaitedForACore());
     const MonotonicTime passed = now - std::exchange(looked, now);
-    prefers_idle = waited && (!before || *waited - *before < passed * 4 / 5);
+    prefers_idle = waited && (!before || *waited - *before < passed * 9 / 10);
     next_look = now + (prefers_idle ? kBetweenLooks : kAfterStarving);
   }
   ChoosePolicy();
+  if (present_policy == SCHED_BATCH) SetPolicy(SCHED_BATCH, priority == Priority::kAsRequests ? 0 : kLowNice);
+  // The kernel may give this thread a core between two requests. It would take the core back only at its next tick.
+  if (prefers_idle) sched_yield();
 }
 
 IdleWork::IdleWork(bool is) : was_(std::exchange(in_idle_work, is)) {

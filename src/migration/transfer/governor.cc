@@ -1,16 +1,20 @@
 #include "migration/transfer/governor.h"
 
 #include <algorithm>
+#include <cmath>
 
 namespace terrane::shard {
 namespace {
 
 constexpr double kLeastRequestsPerSecond = 50;  // fewer cannot be measured
 
-// `delay` is the part of the allowed delay that the moves cause.
+// The moves reach less than their budget, because they pause.
+constexpr double kUsedPartOfBudget = 0.85;
+
+// `delay` is the part of the allowed delay that the moves cause. It grows faster than their rate, and is measured late.
 double GrowthOfBudget(double delay, bool has_slowed_down) {
   if (delay >= 1) return 1;
-  return std::clamp(1 / std::max(delay, 0.5), 1.15, has_slowed_down ? 1.3 : 2);
+  return std::clamp(1 / std::sqrt(std::max(delay, 0.25)), 1.03, has_slowed_down ? 1.3 : 2);
 }
 
 }  // namespace
@@ -19,12 +23,12 @@ void Governor::Update(const Cycle& cycle, const Goal& goal) {
   const auto requests = static_cast<double>(cycle.quiet->Count() + cycle.busy->Count());
   const bool has_requests = requests >= kLeastRequestsPerSecond * cycle.seconds;
   double delay = 0;
-  if (has_requests) {
-    delay = std::max(reads_.Update(cycle.quiet->reads_us, cycle.busy->reads_us, goal.extra_us),
-                     writes_.Update(cycle.quiet->writes_us, cycle.busy->writes_us, goal.extra_us));
-  } else {
+  if (!has_requests) {
     reads_.Reset();
     writes_.Reset();
+  } else if (!cycle.has_rested) {
+    delay = std::max(reads_.Update(cycle.quiet->reads_us, cycle.busy->reads_us, goal.extra_us),
+                     writes_.Update(cycle.quiet->writes_us, cycle.busy->writes_us, goal.extra_us));
   }
   std::string_view trouble;
   if (delay > 1) trouble = "slowed down, because requests take longer than migration.added_latency_ms allows";
@@ -40,7 +44,7 @@ void Governor::Update(const Cycle& cycle, const Goal& goal) {
     const double growth = GrowthOfBudget(delay, has_slowed_down_);
     // A budget that the moves do not use says nothing about their effect, so it does not grow.
     if (budget_ == 0) budget_ = cycle.mb_per_s;  // the first requests have come, and the moves do not disturb them
-    budget_ = std::max({goal.least_mb_per_s, budget_, std::min(growth * budget_, 2 * cycle.mb_per_s)});
+    budget_ = std::max({goal.least_mb_per_s, budget_, growth * std::min(budget_, cycle.mb_per_s / kUsedPartOfBudget)});
     reason_ = was_used ? "speeds up as far as migration.added_latency_ms allows" : "";
   } else {
     budget_ = 0;

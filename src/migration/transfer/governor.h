@@ -18,7 +18,8 @@ class Governor {
     const RequestLatencies* quiet = nullptr;  // requests that have ended during the pause
     const RequestLatencies* busy = nullptr;   // and while the moves were working
     double seconds = 1;
-    double mb_per_s = 0;  // that the moves have reached
+    double mb_per_s = 0;      // that the moves have reached
+    bool has_rested = false;  // the moves have not worked, so only the number of requests counts
     bool replicas_lag = false;
     bool compaction_lags = false;
     bool space_is_low = false;

@@ -16,6 +16,8 @@ using std::chrono::milliseconds;
 // The pause is the beginning of each second of the wall clock. So source and target pause together.
 constexpr milliseconds kCycle(1000);
 constexpr milliseconds kPause(120);
+// Requests that end so early in a pause have still met the moves' work, or their writes in the disk's queue.
+constexpr milliseconds kSettling(30);
 // Less work than this in a cycle has no effect that could be measured, so a small move does not pause.
 constexpr int64_t kLeastBytesForAPause = 1 << 20;
 // After a longer silence, the other shard would give up the call. The rate limiter keeps the rest of the debt.
@@ -45,7 +47,6 @@ Pacer::Pacer(RequestLatencies* latencies, std::function<Health()> health)
 }
 
 void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
-  // The moves have rested, so there is nothing to compare. Only the number of requests counts.
   const bool rested = now - std::exchange(last_work_, now) > kCycle;
   const bool was_pausing = std::exchange(pausing_, pausing && !rested);
   if (!was_pausing || rested) {
@@ -67,6 +68,7 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
                     .busy = &busy_,
                     .seconds = seconds,
                     .mb_per_s = static_cast<double>(bytes_) / 1e6 / seconds,
+                    .has_rested = rested,
                     .replicas_lag = last_health_.replicas_lag,
                     .compaction_lags = last_health_.compaction_lags && imports_,
                     .space_is_low = last_health_.space_is_low && imports_},
@@ -81,7 +83,8 @@ void Pacer::Measure(MonotonicTime now, bool pausing, const v1::MovePace& pace) {
 std::string_view Pacer::Pace(int64_t bytes, Side side, const v1::MovePace& pace, const std::function<bool()>& stopped) {
   const std::string_view reason = Wait(bytes, side, pace, stopped);
   // A replica without requests may share its machine with one that has some.
-  PreferIdleCores(pace.least_mb_per_s() > 0 && !pace.urgent());
+  const Priority usual = pace.least_mb_per_s() > 0 ? Priority::kIdleCores : Priority::kLow;
+  ChoosePriority(pace.urgent() ? Priority::kAsRequests : usual);
   return reason;
 }
 
@@ -104,6 +107,7 @@ std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace,
   const milliseconds in_cycle = Clock::System()->Wall() % kCycle;
   bytes_ += bytes;
   imports_ = imports_ || side == Side::kTarget;
+  const bool was_pausing = pausing_;
   Measure(now, in_cycle < kPause && governor_.wants_pause() && bytes_ >= kLeastBytesForAPause, pace);
   // A slow move keeps the source's oplog on its disk for longer.
   if (governor_.mb_per_s() == 0 || (side == Side::kSource && last_health_.space_is_low)) return "";
@@ -112,7 +116,14 @@ std::string_view Pacer::Wait(int64_t bytes, Side side, const v1::MovePace& pace,
       std::max<MonotonicTime>(limiter_.Take(bytes, rate * 1e6, now).end, pausing_ ? now + kPause - in_cycle : now);
   last_work_ = until;
   const std::string_view reason = governor_.reason();
+  const bool begins_pause = pausing_ && !was_pausing;
   lock.unlock();
+  if (begins_pause && SleepUntil(std::min(until, now + kSettling), stopped)) {
+    lock.lock();
+    busy_.Merge(latencies_);
+    latencies_.Reset();
+    lock.unlock();
+  }
   SleepUntil(until, stopped);
   return reason;
 }

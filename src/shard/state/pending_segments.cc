@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/status.h"
+#include "migration/transfer/background.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -37,7 +38,11 @@ void PendingSegments::Begin(const v1::IngestSegment& entry, const TakeFiles& pro
   segments_.push_back({entry, std::nullopt, provide});
   lock.unlock();
   if (thread_ == nullptr) thread_ = std::make_unique<Executor>("ingest", 1);
-  if (!thread_->Post([this] { IngestNext(); })) IngestNext();
+  const auto ingest = [this] {
+    YieldToRequests();
+    IngestNext();
+  };
+  if (!thread_->Post(ingest)) IngestNext();
 }
 
 std::vector<PendingSegments::Segment*> PendingSegments::TakeNext() {

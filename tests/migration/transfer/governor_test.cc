@@ -97,12 +97,33 @@ TEST(GovernorTest, KeepsTheGoalWhenOnlyAFewWritesSuffer) {
 }
 
 TEST(GovernorTest, TakesAFewSlowRequestsForChanceOnlyInASmallSample) {
-  Governor few;
-  ModelledShard{.requests = 600, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&few, 20);
-  EXPECT_GE(few.mb_per_s(), kFullSpeed);
-  Governor many;
-  ModelledShard{.requests = 30'000, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&many, 20);
-  EXPECT_EQ(many.mb_per_s(), kLeast);
+  const auto after = [](int requests, int seconds) {
+    Governor governor;
+    ModelledShard{.requests = requests, .extra_us = 3000}.Run(&governor, 5);
+    ModelledShard{.requests = requests, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&governor,
+                                                                                                            seconds);
+    return governor.mb_per_s();
+  };
+  EXPECT_GE(after(600, 3), kFullSpeed);
+  EXPECT_LT(after(30'000, 3), kFullSpeed);
+  EXPECT_EQ(after(600, 120), kLeast);
+}
+
+TEST(GovernorTest, DoesNotSpeedUpWhileItSeemsToMissTheGoal) {
+  Governor governor;
+  ModelledShard{.requests = 0, .space_is_low = true}.Run(&governor, 30);
+  ModelledShard{.requests = 600, .us_per_mb = 1000, .extra_us = 3000, .delayed_write_every = 50}.Run(&governor, 10);
+  EXPECT_EQ(governor.mb_per_s(), kLeast);
+}
+
+TEST(GovernorTest, DoesNotBlameMovesForRequestsFromBeforeTheyBegan) {
+  Governor governor;
+  RequestLatencies none;
+  RequestLatencies earlier;
+  for (int i = 0; i < 10'000; ++i) earlier.writes_us.Record(500'000);
+  governor.Update({.quiet = &none, .busy = &earlier, .has_rested = true}, {3000, kLeast});
+  ModelledShard{.requests = 600, .extra_us = 3000}.Run(&governor, 5);
+  EXPECT_GE(governor.mb_per_s(), kFullSpeed);
 }
 
 TEST(GovernorTest, StopsPausingWhenTheSlowWritesHaveEnded) {
