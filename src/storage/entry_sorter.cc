@@ -84,6 +84,14 @@ class FileOfRuns final : public SpillFile {
       if (written < 0 && errno == EINTR) continue;
       if (written < 0) return Failure("write");
       bytes.remove_prefix(static_cast<size_t>(written));
+      size_ += written;
+    }
+    // Otherwise the kernel writes hundreds of MB at once, and the reads and syncs of requests wait behind them. If this fails,
+    // the kernel writes them later.
+    if (constexpr off_t kPiece = off_t{256} << 10; size_ - on_its_way_ >= kPiece) {
+      const off_t bytes_of_pieces = (size_ - on_its_way_) / kPiece * kPiece;
+      sync_file_range(file_, on_its_way_, bytes_of_pieces, SYNC_FILE_RANGE_WRITE);
+      on_its_way_ += bytes_of_pieces;
     }
     return absl::OkStatus();
   }
@@ -111,6 +119,8 @@ class FileOfRuns final : public SpillFile {
 
   const std::filesystem::path directory_;
   int file_ = -1;
+  off_t size_ = 0;
+  off_t on_its_way_ = 0;  // the bytes before it, to the disk
 };
 
 }  // namespace

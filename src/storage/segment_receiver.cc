@@ -37,6 +37,9 @@ class SegmentReceiverImpl final : public SegmentReceiver {
       return DataLoss("segment file ", file_.name, ": received more than its ", file_.bytes, " bytes");
     }
     TERRANE_RETURN_IF_ERROR(FromRocks(out_->Append(ToSlice(data)), StrCat("writing ", Partial().string())));
+    // The disk gets the file piece by piece, so that no sync of the log waits for all of it.
+    TERRANE_RETURN_IF_ERROR(FromRocks(out_->RangeSync(static_cast<uint64_t>(received_), data.size()),
+                                      StrCat("writing ", Partial().string())));
     XXH3_64bits_update(&hash_, data.data(), data.size());
     received_ += static_cast<int64_t>(data.size());
     return absl::OkStatus();
