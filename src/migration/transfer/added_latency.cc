@@ -14,7 +14,7 @@ constexpr int kMostCycles = 4;
 constexpr uint64_t kLeastBusy = 50;
 // While a few slow requests may be chance, it collects further ones for so long.
 constexpr int kMostCyclesInDoubt = 20;
-constexpr uint64_t kEnoughQuiet = 500;
+constexpr uint64_t kEnoughQuiet = 300;
 constexpr uint64_t kLeastQuiet = 5;
 // Two measurements of the same requests can differ by so much.
 constexpr double kNoiseRatio = 0.1;
@@ -39,8 +39,10 @@ void RequestLatencies::Reset() {
 }
 
 void AddedLatency::Reset() {
-  quiet_us_.Reset();
-  newest_quiet_us_.Reset();
+  for (Pauses& pauses : pauses_) {
+    pauses.last_us.Reset();
+    pauses.newest_us.Reset();
+  }
   busy_us_.Reset();
   cycles_ = 0;
   last_part_ = 0;
@@ -48,19 +50,32 @@ void AddedLatency::Reset() {
 }
 
 void AddedLatency::AddQuiet(const Histogram& quiet_us) {
-  quiet_us_.Merge(quiet_us);
-  newest_quiet_us_.Merge(quiet_us);
-  if (newest_quiet_us_.Count() < kEnoughQuiet) return;
-  quiet_us_.Reset();
-  quiet_us_.Merge(newest_quiet_us_);
-  newest_quiet_us_.Reset();
+  if (quiet_us.Count() == 0) return;
+  Pauses& pauses = pauses_[turn_++ % pauses_.size()];
+  pauses.last_us.Merge(quiet_us);
+  pauses.newest_us.Merge(quiet_us);
+  if (pauses.newest_us.Count() < kEnoughQuiet) return;
+  pauses.last_us.Reset();
+  pauses.last_us.Merge(pauses.newest_us);
+  pauses.newest_us.Reset();
+}
+
+std::optional<double> AddedLatency::QuietUs() const {
+  std::optional<double> least;
+  for (const Pauses& pauses : pauses_) {
+    if (pauses.last_us.Count() < kLeastQuiet) continue;
+    const auto us = static_cast<double>(pauses.last_us.Percentile(kPercentile));
+    least = std::min(least.value_or(us), us);
+  }
+  return least;
 }
 
 double AddedLatency::Compare(double allowed_us) {
   // The moves cannot have added more than the requests have taken.
   wants_pause_ = static_cast<double>(busy_us_.Percentile(kPercentile)) > allowed_us;
-  if (wants_pause_ && quiet_us_.Count() < kLeastQuiet) return 1;
-  const auto quiet_us = static_cast<double>(quiet_us_.Percentile(kPercentile));
+  const std::optional<double> known_us = QuietUs();
+  if (wants_pause_ && !known_us) return 1;
+  const double quiet_us = known_us.value_or(0);
   const auto part_at = [&](double percentile) {
     return (static_cast<double>(busy_us_.Percentile(percentile)) - quiet_us) /
            (std::max(allowed_us, kNoiseRatio * quiet_us) + kNoiseUs);

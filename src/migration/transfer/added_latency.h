@@ -4,7 +4,10 @@
 // requests of several seconds.
 #pragma once
 
+#include <array>
+#include <cstddef>
 #include <cstdint>
+#include <optional>
 
 #include "common/base/histogram.h"
 
@@ -32,13 +35,21 @@ class AddedLatency {
   bool wants_pause() const { return wants_pause_; }
 
  private:
+  struct Pauses {
+    Histogram last_us;
+    Histogram newest_us;  // a part of those; it replaces them when it is large enough
+  };
+
   void AddQuiet(const Histogram& quiet_us);
+  // The percentile without moves. nullopt: too few requests have ended in pauses.
+  std::optional<double> QuietUs() const;
   double Compare(double allowed_us);
 
-  Histogram quiet_us_;         // of the last pauses
-  Histogram newest_quiet_us_;  // a part of those; it replaces them when it is large enough
-  Histogram busy_us_;          // since the last comparison that left no doubt
-  int cycles_ = 0;             // the same
+  // The pauses go into these in turns, and the quicker one counts. So one stall in a pause does not excuse the moves for long.
+  std::array<Pauses, 2> pauses_;
+  size_t turn_ = 0;
+  Histogram busy_us_;  // since the last comparison that left no doubt
+  int cycles_ = 0;     // the same
   double last_part_ = 0;
   bool wants_pause_ = false;
 };

@@ -116,6 +116,20 @@ TEST(GovernorTest, DoesNotSpeedUpWhileItSeemsToMissTheGoal) {
   EXPECT_EQ(governor.mb_per_s(), kLeast);
 }
 
+TEST(GovernorTest, KeepsTheGoalAfterAStallInOnePause) {
+  Governor governor;
+  const ModelledShard shard{.requests = 600, .us_per_mb = 100, .extra_us = 5000};
+  shard.Run(&governor, 10);
+  RequestLatencies stalled;
+  RequestLatencies none;
+  for (int i = 0; i < 100; ++i) (i % 2 == 0 ? stalled.reads_us : stalled.writes_us).Record(200'000);
+  governor.Update({.quiet = &stalled, .busy = &none, .mb_per_s = governor.mb_per_s()}, {shard.extra_us, kLeast});
+  for (int second = 0; second < 10; ++second) {
+    shard.Run(&governor, 1);
+    EXPECT_LT(governor.mb_per_s(), 1.5 * shard.extra_us / shard.us_per_mb) << second;
+  }
+}
+
 TEST(GovernorTest, DoesNotBlameMovesForRequestsFromBeforeTheyBegan) {
   Governor governor;
   RequestLatencies none;
