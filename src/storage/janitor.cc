@@ -267,6 +267,7 @@ absl::Status Janitor::FlushFor(const Database& database, const Drop& drop, uint6
   const uint64_t before = scheduled_;
   lock.unlock();
   TERRANE_ASSIGN_OR_RETURN(const uint64_t applied, database.GetNumber(kAppliedName));
+  uint64_t counted = 0;  // `freed_bytes` has the waiting copies up to this number too, since they share the flush
   while (flushed_for_ < drop.number) {
     TERRANE_ASSIGN_OR_RETURN(const uint64_t flushed, database.FlushedPosition());
     if (flushed > applied) {
@@ -277,7 +278,13 @@ absl::Status Janitor::FlushFor(const Database& database, const Drop& drop, uint6
     if (changed_.wait_for(lock, kForMoreDrops, [this] { return stop_ || forget_; }))
       return MakeStatus(absl::StatusCode::kCancelled, "the removal was interrupted");
     const uint64_t scheduled = scheduled_;
+    std::vector<CopyId> further;
+    for (const Drop& other : waiting_) {
+      if (!other.range && other.number > std::max(counted, flushed_for_)) further.push_back(other.copy);
+    }
+    counted = scheduled;
     lock.unlock();
+    for (const CopyId copy : further) freed_bytes += EstimateRange(database, Family::kDocuments, CopyRange(copy));
     TERRANE_ASSIGN_OR_RETURN(const bool durable, flush_.Try(database, "flushing before a drop", freed_bytes));
     if (durable) flushed_for_ = scheduled;
   }

@@ -127,6 +127,17 @@ TEST_F(LargePartTest, DoesNotWaitForALaterFlushOfABusyStore) {
   EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(15)));
 }
 
+TEST_F(LargePartTest, DoesNotWaitBehindASmallCopyOfABusyStore) {
+  options_.table_file_bytes = 1 << 20;
+  ASSERT_NO_FATAL_FAILURE(Open());
+  const auto began = std::chrono::steady_clock::now();
+  ASSERT_OK(Drop(kCopy, KeyRange{Key(0), Key(2000)}));
+  Fill(kNeighbour, 100, 500);
+  store_->ScheduleDrop(kNeighbour, std::nullopt, {});
+  ASSERT_OK(Drop(kCopy));
+  EXPECT_TRUE(testing::InTime(std::chrono::steady_clock::now() - began, std::chrono::seconds(15)));
+}
+
 TEST_F(LargePartTest, T34_WaitsForOlderViews) {
   auto older = View(kCopy);
   std::promise<absl::Status> dropped;
