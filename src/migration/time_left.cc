@@ -40,7 +40,8 @@ BatchSums SumsOf(std::span<const MoveWork> batch, uint32_t turns) {
     sums.usual_bytes += move.bytes;
     copied += move.copied_bytes;
     sums.documents_per_byte += move.copied_documents;
-    if (sums.hash_rate_of_one == 0) sums.hash_rate_of_one = move.hashed_bytes_per_s;
+    // A hash shares the governor's budget with the indexes. Later hashes will have it for themselves.
+    if (sums.hash_rate_of_one == 0 && move.indexes == 0) sums.hash_rate_of_one = move.hashed_bytes_per_s;
     if (move.bytes_per_s == 0 || rated >= kRatedCopies * turns) continue;
     ++rated;
     const double bytes = std::max(move.stage < Stage::kCatchingUp ? move.copied_bytes : move.bytes, 1.0);

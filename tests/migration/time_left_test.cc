@@ -55,6 +55,15 @@ TEST(TimeLeftTest, LaterMovesHashAsFastAsTheLastOne) {
   EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 1), 3 * 0.5);
 }
 
+TEST(TimeLeftTest, AHashBesideTheIndexesDoesNotTellTheRateOfLaterOnes) {
+  std::vector<MoveWork> batch(4, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6, .indexes = 5});
+  batch[0].stage = Stage::kVerifying;
+  batch[0].hashed_bytes = 50e6;
+  batch[0].hashed_bytes_per_s = 2e6;
+  batch[0].index_seconds_left = 40;
+  EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 1), 40 + 3 * 5);
+}
+
 TEST(TimeLeftTest, AnOperatorsLimitSlowsOnlyTheCopy) {
   const MoveWork move{.stage = Stage::kCopying, .bytes = 100e6, .bytes_per_s = 1e6, .is_limited = true};
   EXPECT_DOUBLE_EQ(SecondsLeft({&move, 1}, 0, 1), 100.5);
