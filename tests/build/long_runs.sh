@@ -35,6 +35,7 @@ for part in "$@"; do
       run tests/mutation/traps.py
       run tests/simulation/planted_system.sh
       run tests/soak/planted.sh
+      run tests/real_cluster/planted_index_entry.sh
       for folder in storage/planner tools/cutover compare; do
         run env "PATH=$PATH${TERRANE_MONGODB:+:$TERRANE_MONGODB}" "tests/$folder/planted_mistakes.py" build/release
       done

@@ -3,7 +3,7 @@
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 failed=0
-for patch in tests/mutation/traps/*.patch tests/simulation/planted*/*.patch tests/{compare,storage/planner,soak}/planted/*.patch; do
+for patch in tests/mutation/traps/*.patch tests/simulation/planted*/*.patch tests/{compare,storage/planner,soak,real_cluster}/planted/*.patch; do
   grep -q '^+++ ' "$patch" || continue  # it names a patch in another folder
   git apply --check "$patch" || { echo "update $patch"; failed=1; }
 done
