@@ -3,7 +3,9 @@
 #include "metadata/server/event_parts.h"
 #include "metadata/state/snapshot_file.h"
 #include "metadata/state/state.h"
+#include "net/rpc/channel.h"
 #include "real_cluster/balanced_cluster.h"
+#include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::testing {
 namespace {
@@ -58,6 +60,25 @@ TEST_F(ManyRoutesTest, ArriveInPartsAndStayCurrent) {
        "--wait"});
   EXPECT_TRUE(workload_->AwaitProgress(100).ok());
   EXPECT_TRUE(workload_->StopAndVerify().ok());
+}
+
+TEST_F(ManyRoutesTest, ARefreshDoesNotRepeatTheNamesOfManyDroppedCollections) {
+  cluster_ = MiniCluster::Start({.shards = 1}).value();
+  for (int i = 0; i < 200; ++i) {
+    v1::CreateUnshardedRequest create;
+    create.set_name(StrCat("test.scratch", i));
+    ASSERT_TRUE(cluster_->client().CreateUnsharded(create).ok());
+    ASSERT_TRUE(cluster_->client().DropCollection(create.name()).ok());
+  }
+  v1::GetRoutesRequest request;
+  request.set_watches(true);
+  v1::WatchEvent answer;
+  grpc::ClientContext context;
+  const auto metadata =
+      v1::Metadata::NewStub(rpc::MakeChannel(cluster_->processes().Process("m1")->process.endpoint, {}));
+  ASSERT_TRUE(metadata->GetRoutes(&context, request, &answer).ok());
+  EXPECT_LT(answer.ByteSizeLong(), 1000U);
+  EXPECT_THAT(Refusal({"count", "test.scratch7", "{}"}), ::testing::HasSubstr("no collection test.scratch7"));
 }
 
 }  // namespace

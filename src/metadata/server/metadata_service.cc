@@ -27,7 +27,12 @@ namespace terrane::metadata {
 namespace {
 
 // With more, a proxy that asks for new routes waits for them on its stream, which has only the changes.
-constexpr size_t kChunksOfQuickAnswer = 256;
+constexpr size_t kRecordsOfQuickAnswer = 256;
+
+// A drop or a rename leaves two records in the routes: the former name, and the time of the change.
+size_t RecordsOfRoutes(const State& state) {
+  return state.chunk_count() + 2 * state.name_changes().size();
+}
 
 constexpr int kMetadataThreads = 8;
 constexpr std::chrono::seconds kMetadataDeadline(5);
@@ -283,8 +288,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       if (!node_.machine().WaitUntil(deadline, [least](const State& state) { return state.revision() >= least; })) {
         return Unavailable("this node has not reached revision ", least.value(), " yet");
       }
-      if (!request->watches() ||
-          node_.Read([](const State& state) { return state.chunk_count(); }) <= kChunksOfQuickAnswer) {
+      if (!request->watches() || node_.Read(RecordsOfRoutes) <= kRecordsOfQuickAnswer) {
         *response = node_.machine().Routes();
         return absl::OkStatus();
       }
