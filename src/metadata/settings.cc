@@ -24,7 +24,7 @@ absl::Status CheckNumber(const std::string& value) {
   int64_t number = 0;
   const auto parsed = std::from_chars(value.data(), value.data() + value.size(), number);
   if (parsed.ec != std::errc() || parsed.ptr != value.data() + value.size() || number < least || number > most)
-    return InvalidArgument("must be a number from ", least, " to ", most, ", not \"", value, "\"");
+    return InvalidArgument("must be a whole number from ", least, " to ", most, ", not \"", value, "\"");
   return absl::OkStatus();
 }
 

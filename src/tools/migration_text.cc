@@ -124,8 +124,8 @@ std::string ProgressText(const v1::ShowMigrationResponse& response) {
   switch (m.stage()) {
     case Migration::COPYING: {
       const double fraction = p.bytes_total() > 0 ? static_cast<double>(p.bytes_copied()) / p.bytes_total() : 0;
-      StrAppend(&text, ProgressBar(std::min(fraction, 1.0)), "  ", FormatBytes(p.bytes_copied()), "   ",
-                absl::StrFormat("%.*f MB/s", p.mb_per_s() < 10 ? 1 : 0, p.mb_per_s()),
+      StrAppend(&text, ProgressBar(std::min(fraction, 1.0)), "  ", FormatBytes(p.bytes_copied()),
+                p.mb_per_s() > 0 ? absl::StrFormat("   %.*f MB/s", p.mb_per_s() < 10 ? 1 : 0, p.mb_per_s()) : "",
                 p.pace().empty() ? "" : "   " + p.pace());
       break;
     }

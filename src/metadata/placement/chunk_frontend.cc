@@ -28,9 +28,9 @@ std::pair<uint32_t, std::string> NameOf(const v1::Chunk& chunk) {
 }
 
 absl::Status NoSuchMigration(uint64_t id, uint64_t dead_below) {
-  return rpc::WithReason(id != 0 && id < dead_below ? NotFound("migration ", id, " ended long ago and is forgotten")
-                                                    : NotFound("no migration ", id),
-                         v1::ErrorDetail::NO_SUCH_MIGRATION);
+  return rpc::WithReason(
+      id != 0 && id < dead_below ? NotFound("move ", id, " ended long ago and is forgotten") : NotFound("no move ", id),
+      v1::ErrorDetail::NO_SUCH_MIGRATION);
 }
 
 // Nothing can be decided about an open window without the owner, and only `finish` without the old shard.
@@ -218,10 +218,10 @@ ChunkFrontend::SplitAnswer ChunkFrontend::RunSplit(const v1::Chunk& chunk, const
       const v1::Migration* const record = state.FindMigration(locked.migration_id());
       return record == nullptr ? 0 : record->reverses();
     });
-    return rpc::WithDetail(FailedPrecondition("chunk ", range, " is in migration ", locked.migration_id(),
-                                              "; split it when that has ended",
-                                              reverses == 0 ? "" : StrCat(" (terrane move finish ", reverses, ")")),
-                           detail);
+    return rpc::WithDetail(
+        FailedPrecondition("chunk ", range, " is in move ", locked.migration_id(), "; split it when that has ended",
+                           reverses == 0 ? "" : StrCat(" (terrane move finish ", reverses, ")")),
+        detail);
   }
   if (locked.copy_id() != chunk.copy_id() || !migration::SameRange(locked.range(), chunk.range())) {
     return Aborted("chunk ", range, " was split or moved meanwhile");

@@ -313,7 +313,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         if (record == nullptr) {
           // A missing record does not prove that nothing was committed (trap T64), so this is an error and not an
           // answer.
-          return rpc::WithReason(NotFound("no migration ", request->id(), " was ever registered here"),
+          return rpc::WithReason(NotFound("no move ", request->id(), " was ever registered here"),
                                  v1::ErrorDetail::NO_SUCH_MIGRATION);
         }
         *response->mutable_migration() = *record;

@@ -210,7 +210,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionGone& comman
   for (const auto& [id, record] : state_.migrations_) {
     if (record.collection_id() == command.collection_id() && !migration::IsEnded(migration::StageOf(record))) {
       return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, record,
-                             StrCat("migration ", id, " of the collection has not ended"));
+                             StrCat("move ", id, " of the collection has not ended"));
     }
   }
   Change();
@@ -235,7 +235,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
   if (chunk->migration_id() != 0) {
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
                            *FindMigration(chunk->migration_id()),
-                           StrCat("chunk ", range.ToString(), " is in migration ", chunk->migration_id()));
+                           StrCat("chunk ", range.ToString(), " is in move ", chunk->migration_id()));
   }
   const v1::Collection& collection = state_.collections_[command.collection_id()].record;
   if (collection.unsharded()) {

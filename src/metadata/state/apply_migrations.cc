@@ -20,12 +20,12 @@ v1::Migration* Transition::FindMigration(uint64_t id) {
 absl::StatusOr<v1::Migration*> Transition::Compare(uint64_t id, uint32_t attempt, const v1::Migration::Stage* stage) {
   v1::Migration* record = FindMigration(id);
   if (record == nullptr) {
-    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION, StrCat("no migration ", id));
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION, StrCat("no move ", id));
   }
   if (record->attempt() != attempt || (stage != nullptr && record->stage() != *stage)) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", id, " is in ", migration::NameOf(migration::StageOf(*record)),
-                                  ", attempt ", record->attempt()));
+                           StrCat("move ", id, " is in ", migration::NameOf(migration::StageOf(*record)), ", attempt ",
+                                  record->attempt()));
   }
   return record;
 }
@@ -79,7 +79,7 @@ absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& 
         target != (earlier.stage() == v1::Migration::ABORTING ? earlier.target() : earlier.source()))
       continue;
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, earlier,
-                           StrCat("shard ", target, " has not yet confirmed the end of migration ", id));
+                           StrCat("shard ", target, " has not yet confirmed the end of move ", id));
   }
   return absl::OkStatus();
 }
@@ -131,7 +131,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
   if (chunk->migration_id() != 0) {
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
                            *FindMigration(chunk->migration_id()),
-                           StrCat("chunk ", range.ToString(), " is in migration ", chunk->migration_id(), " already"));
+                           StrCat("chunk ", range.ToString(), " is in move ", chunk->migration_id(), " already"));
   }
   if (chunk->token() != command.expected_token()) {
     return Refuse(
@@ -179,11 +179,11 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
   }
   if (!stays && record->abort_requested() && migration::BeforeCommit(stage)) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", record->id(), " is to be aborted"));
+                           StrCat("move ", record->id(), " is to be aborted"));
   }
   if (record->paused()) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", record->id(), " is paused"));
+                           StrCat("move ", record->id(), " is paused"));
   }
   // Only its way back ends a window, and that switches only on a wish.
   const bool in_window = record->way_back() != 0 && (stage == Stage::kReversible || stage == Stage::kRollingBack);
@@ -191,13 +191,13 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceMigration& comm
       record->reverses() != 0 && command.to() == v1::Migration::FENCING && record->wish() == v1::Migration::NO_WISH;
   if (!stays && (in_window || unwished || command.to() == v1::Migration::ROLLING_BACK)) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", record->id(), " waits for the operator"));
+                           StrCat("move ", record->id(), " waits for the operator"));
   }
   // A segment makes the indexes of its copy begin again. So neither half of a merge may serve while the other copies.
   const v1::Migration* const partner = FindMigration(record->partner());
   if (command.to() == v1::Migration::VERIFYING && partner != nullptr && partner->stage() < v1::Migration::CATCHING_UP) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", partner->id(), " is still copying"));
+                           StrCat("move ", partner->id(), " is still copying"));
   }
   if (command.to() == v1::Migration::VERIFYING && migration::BatchOf(*record) != 0 && !record->fold_copied()) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
@@ -233,7 +233,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::EndAttempt& command) {
   if (migration::EdgeBetween(stage, to) != Edge::kEndAttempt) {
     return RefuseMigration(
         absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-        StrCat("migration ", command.id(), " is in ", migration::NameOf(stage), ": this attempt can not be ended"));
+        StrCat("move ", command.id(), " is in ", migration::NameOf(stage), ": this attempt can not be ended"));
   }
   Change();
   auto* ended = record->add_attempts();
@@ -258,11 +258,11 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CommitMigration& comma
   TERRANE_ASSIGN_OR_RETURN(v1::Migration * record, Compare(command.id(), command.attempt(), &fencing));
   if (record->abort_requested()) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("migration ", record->id(), " is to be aborted"));
+                           StrCat("move ", record->id(), " is to be aborted"));
   }
   if (record->reverses() != 0 && record->wish() != v1::Migration::ROLLBACK) {
     return RefuseMigration(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, *record,
-                           StrCat("no rollback of migration ", record->reverses(), " was asked for"));
+                           StrCat("no rollback of move ", record->reverses(), " was asked for"));
   }
   if (command.fence() == 0 || command.read_fence() == 0 || command.complete() == 0) {
     return RefuseMigration(
@@ -302,8 +302,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CommitMigration& comma
 absl::Status Transition::Apply(const v1::MetadataCommand::RequestAbort& command) {
   v1::Migration* record = FindMigration(command.id());
   if (record == nullptr) {
-    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION,
-                  StrCat("no migration ", command.id()));
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION, StrCat("no move ", command.id()));
   }
   const Stage stage = migration::StageOf(*record);
   Answer(*record);
@@ -311,7 +310,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RequestAbort& command)
   if (!migration::BeforeCommit(stage)) {
     return RefuseMigration(
         absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
-        StrCat("migration ", command.id(), " is ", migration::NameOf(stage), ": ", record->target(),
+        StrCat("move ", command.id(), " is ", migration::NameOf(stage), ": ", record->target(),
                " owns the chunk, so the move can no longer be aborted",
                stage == Stage::kReversible && record->way_back() != 0 ? ", but it can be rolled back" : ""));
   }
@@ -328,7 +327,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::FreeChunk& command) {
   if (record == nullptr || record->stage() != command.stage() ||
       (record->stage() != v1::Migration::COMMITTED && record->stage() != v1::Migration::ABORTING)) {
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT,
-                  StrCat("migration ", command.id(), " does not wait for a shard"));
+                  StrCat("move ", command.id(), " does not wait for a shard"));
   }
   Answer(*record);
   if (record->chunk_freed()) return absl::OkStatus();
@@ -346,14 +345,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ForgetMigrations& comm
   if (command.below() <= state_.dead_below_) return absl::OkStatus();
   if (command.below() > state_.next_migration_id_) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
-                  StrCat("no migration has reached id ", command.below()));
+                  StrCat("no move has reached id ", command.below()));
   }
   const auto end = state_.migrations_.lower_bound(command.below());
   // A move has ended when both shards have confirmed its outcome. Only then is its record no longer needed.
   for (auto record = state_.migrations_.begin(); record != end; ++record) {
     if (!migration::IsEnded(migration::StageOf(record->second))) {
       return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, record->second,
-                             StrCat("migration ", record->first, " has not ended"));
+                             StrCat("move ", record->first, " has not ended"));
     }
   }
   for (const auto& [id, entry] : state_.collections_) {

@@ -24,18 +24,17 @@ absl::Status Transition::SetPaused(v1::Migration* record, bool paused) {
 absl::Status Transition::Apply(const v1::MetadataCommand::PauseMigration& command) {
   v1::Migration* const record = FindMigration(command.id());
   if (record == nullptr) {
-    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION,
-                  StrCat("no migration ", command.id()));
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION, StrCat("no move ", command.id()));
   }
   const auto refuse = [&](std::string_view what) {
-    return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
-                           StrCat("migration ", command.id(), " is ", what, ", so it cannot be ",
-                                  command.resume() ? "resumed" : "paused"));
+    return RefuseMigration(
+        absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
+        StrCat("move ", command.id(), " is ", what, ", so it cannot be ", command.resume() ? "resumed" : "paused"));
   };
   const migration::Stage stage = migration::StageOf(*record);
   if (!migration::BeforeCommit(stage)) return refuse(migration::NameOf(stage));
   if (record->abort_requested()) return refuse("being aborted");
-  if (record->reverses() != 0) return refuse(StrCat("the way back of migration ", record->reverses()));
+  if (record->reverses() != 0) return refuse(StrCat("the way back of move ", record->reverses()));
   TERRANE_RETURN_IF_ERROR(SetPaused(record, !command.resume()));
   // The moves of a merge or batch wait for each other, and share the build of their indexes.
   if (v1::Migration* const partner = FindMigration(record->partner()))

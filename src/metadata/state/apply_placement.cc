@@ -79,7 +79,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::MergeChunks& command) 
     if (chunk->migration_id() == 0) continue;
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
                            *FindMigration(chunk->migration_id()),
-                           StrCat("a chunk is in migration ", chunk->migration_id(), "; merge when that has ended"));
+                           StrCat("a chunk is in move ", chunk->migration_id(), "; merge when that has ended"));
   }
   if (left->copy_id() == right->copy_id()) {
     Change();

@@ -139,7 +139,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     return RefuseMigration(
         absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
         *FindMigration(chunk.migration_id()),
-        StrCat(command.name(), " is in migration ", chunk.migration_id(), "; shard it when that has ended"));
+        StrCat(command.name(), " is in move ", chunk.migration_id(), "; shard it when that has ended"));
   }
   TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
   v1::Collection& replacement =

@@ -78,14 +78,12 @@ void Transition::SettleWish(v1::Migration* back, const v1::MetadataCommand::EndA
 absl::Status Transition::Apply(const v1::MetadataCommand::WishWayBack& command) {
   const v1::Migration* const record = FindMigration(command.id());
   if (record == nullptr)
-    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION,
-                  StrCat("no migration ", command.id()));
+    return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_MIGRATION, StrCat("no move ", command.id()));
   const auto refuse = [&](std::string_view why) {
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, *record,
-                           StrCat("migration ", record->id(), " ", why));
+                           StrCat("move ", record->id(), " ", why));
   };
-  if (record->reverses() != 0)
-    return refuse(StrCat("is the way back of migration ", record->reverses(), "; name that one"));
+  if (record->reverses() != 0) return refuse(StrCat("is the way back of move ", record->reverses(), "; name that one"));
   if (record->reversible_ms() == 0)
     return refuse(StrCat("was not begun as reversible; ", migration::BeforeCommit(migration::StageOf(*record))
                                                               ? "it can still be aborted"

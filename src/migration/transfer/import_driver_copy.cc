@@ -44,7 +44,7 @@ void ImportDriver::Received(const v1::SegmentBatch& batch, int64_t bytes) {
   if (batch.chunk_bytes() > 0) status_.set_bytes_total(batch.chunk_bytes());
   if (batch.needs_relief()) status_.set_source_needs_relief(true);
   if (until > now) {
-    status_.set_pace("at its share of the limit (terrane settings list)");
+    status_.set_pace("at its share of the limit (migration.mb_per_s_per_shard or migration.mb_per_s_in_cluster)");
   } else if (governed.empty() && batch.pace().empty()) {
     status_.set_pace(StrCat(kFullPace, pace.urgent() ? ", because the source needs relief" : ""));
   } else {

@@ -1,4 +1,6 @@
 // terrane balancer status|on|off|plan|explain|history
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "absl/time/time.h"
 #include "common/runtime/process.h"
 #include "tools/cli_command.h"
@@ -82,7 +84,11 @@ absl::StatusOr<int> ShowHistory(Cli& cli, const HistoryOptions& options) {
   }
   for (const v1::HistoryEntry& entry : history.entries()) {
     const v1::PlacementEvent& event = entry.event();
-    const std::string outcome = entry.outcome().empty() ? "" : ": " + entry.outcome();
+    const std::string stages = absl::StrReplaceAll(entry.outcome(), {{"_", " "}});
+    // The outcome of a batch counts its moves by their stages.
+    const bool is_batch = !stages.empty() && absl::ascii_isdigit(stages.front());
+    const std::string outcome =
+        stages.empty() ? "" : StrCat(is_batch ? " and the rest of its batch" : "", ": ", stages);
     cli.Line(StrCat(absl::FormatTime("%Y-%m-%dT%H:%M:%SZ", absl::FromUnixMillis(event.wall_ms()), absl::UTCTimeZone()),
                     "  ", EscapeControls(event.text()),
                     event.migration_id() == 0 ? "" : StrCat(" (move ", event.migration_id(), outcome, ")")));
