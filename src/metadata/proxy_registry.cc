@@ -29,7 +29,7 @@ void ProxyRegistry::Confirm(const std::string& watcher, uint64_t revision) {
   changed_.notify_all();
 }
 
-void ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience) {
+std::vector<std::string> ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience) {
   const auto lags = [revision](const auto& entry) {
     return !entry.second.watcher.empty() && entry.second.revision < revision;
   };
@@ -37,6 +37,11 @@ void ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanosecon
   changed_.wait_for(lock, patience, [&]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     return std::none_of(proxies_.begin(), proxies_.end(), lags);
   });
+  std::vector<std::string> lagging;
+  for (const auto& entry : proxies_) {
+    if (lags(entry)) lagging.push_back(entry.second.info.endpoint());
+  }
+  return lagging;
 }
 
 std::vector<v1::ProxyInfo> ProxyRegistry::List() const {

@@ -26,7 +26,8 @@ class ProxyRegistry {
   }
   void Confirm(const std::string& watcher, uint64_t revision);
   // Blocks until all connected proxies know the change of collections that has this revision, at most for `patience`.
-  void AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience);
+  // Returns the endpoints of those that may not know it.
+  std::vector<std::string> AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience);
   // Sorted by endpoint.
   std::vector<v1::ProxyInfo> List() const;
 

@@ -23,6 +23,23 @@ client::CallOptions WithRetryId(int64_t statement) {
   return {.retry = retry};
 }
 
+TEST_F(ReshardTest, PutsTheSwitchOffWhileAProxyHasLostTheMetadataService) {
+  StartWith({.proxies = 2, .network = true});
+  Fill(200);
+  BeginAndHold();
+  const std::string lost = cluster_->processes().Process("p2")->process.endpoint;
+  const auto count_there = [&] { return cluster_->Terrane({"count", kItems, "{}", "--proxy", lost}).out; };
+  ASSERT_EQ(count_there(), "200\n");
+  cluster_->network().Isolate("p2", {"m1"});
+  Release();
+  ASSERT_TRUE(Await([&] { return Record().attempt() > 1 || Record().stage() > v1::Resharding::SWITCHING; }));
+  EXPECT_THAT(Record().reason(), HasSubstr("does not answer"));
+  EXPECT_EQ(count_there(), "200\n");
+  cluster_->network().Heal();
+  ASSERT_TRUE(Reaches(v1::Resharding::KEEPING_OLD));
+  EXPECT_EQ(count_there(), "200\n");
+}
+
 TEST_F(ReshardTest, RecognizesWritesThatAreRepeatedAfterTheSwitch) {
   Begin(2);
   Fill(200);

@@ -16,6 +16,18 @@ constexpr std::chrono::seconds kCatchUpStep(1);
 constexpr int kLeastRoundsOfAStep = 3;
 constexpr std::chrono::milliseconds kBetweenRoundsAtRest(100);
 
+// With the rests between them, these attempts take about 30 s.
+constexpr uint32_t kAttemptsThatNeedAllProxies = 7;
+constexpr std::chrono::seconds kTimeForProxiesToConfirm(1);
+
+// Only the metadata service can tell a proxy of the new collection. So a proxy that has lost the service would fail all
+// requests after the switch. That is no danger to the data, so a proxy that stays away does not hold the switch up for long.
+absl::Status AwaitProxiesOfSwitch(Node& node, uint64_t revision, uint32_t attempt) {
+  if (attempt > kAttemptsThatNeedAllProxies) return absl::OkStatus();
+  const std::vector<std::string> silent = node.proxies().AwaitConfirmations(revision, kTimeForProxiesToConfirm);
+  return silent.empty() ? absl::OkStatus() : Unavailable("the proxy at ", silent.front(), " does not answer");
+}
+
 struct AnswerSum {
   v1::Digest digest;
   uint64_t time = 0;
@@ -76,8 +88,10 @@ absl::Status ReshardStep::OpenFences() {
 }
 
 absl::Status ReshardStep::Switch() {
+  const uint64_t before = node_.Read([](const State& state) { return state.revision().value(); });
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::SWITCHING));
-  absl::StatusOr<v1::MetadataCommand::AdvanceResharding> proof = FenceAndProve();
+  const absl::Status heard = AwaitProxiesOfSwitch(node_, before + 1, record_.attempt());
+  absl::StatusOr<v1::MetadataCommand::AdvanceResharding> proof = heard.ok() ? FenceAndProve() : heard;
   if (proof.ok()) return Advance(v1::Resharding::SWITCHED, *std::move(proof));
   // Duplicates show only behind the fences, so no later step would meet them.
   if (absl::IsInvalidArgument(proof.status())) return proof.status();

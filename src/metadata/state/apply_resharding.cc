@@ -90,8 +90,8 @@ void Transition::EnterStage(v1::Collection* collection, Record::Stage stage) {
   collection->mutable_resharding()->set_stage(stage);
   collection->mutable_resharding()->set_stage_since_ms(now_ms_);
   out_.collections.push_back(collection->id());
-  // The proxies forget the old routes.
-  if (stage == Record::DONE) *out_.delta.add_collections() = *collection;
+  // The proxies confirm that they can hear of the switch. At the end, they forget the old routes.
+  if (stage == Record::SWITCHING || stage == Record::DONE) *out_.delta.add_collections() = *collection;
 }
 
 absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {

@@ -113,6 +113,7 @@ TEST_F(NamesTest, FenceOutlastsRestartsSplitsMovesAndReshardings) {
   Terrane({"chunk", "move", "t.archive", "--key", R"({"_id": 1})", "--to", is_on_first ? "s2" : "s1", "--reversible",
            "1s", "--wait"});
   expect_fence("a move");
+  cluster_->network().Cut("p2", "m1");  // otherwise the resharding would wait for that proxy
   EXPECT_TRUE(testing::Await([this] {
     return HasSucceeded(client_->Call("{'reshardCollection': 't.archive', 'key': {'n': 1}, '$db': 'admin'}"));
   }));
