@@ -88,15 +88,28 @@ class [[nodiscard]] Task {
 };
 
 // A coroutine that no caller awaits. It frees itself.
-struct Detached {
+//
+// It begins only when its caller discards this object. GCC counts the users of a coroutine's frame without atomics, and the
+// call is one of them until it returns. So no other thread may end the coroutine before then.
+class Detached {
+ public:
   struct Promise {
-    Detached get_return_object() { return {}; }
-    std::suspend_never initial_suspend() { return {}; }
+    Detached get_return_object() { return Detached(std::coroutine_handle<Promise>::from_promise(*this)); }
+    std::suspend_always initial_suspend() { return {}; }
     std::suspend_never final_suspend() noexcept { return {}; }
     void return_void() {}
     void unhandled_exception() { std::abort(); }
   };
   using promise_type = Promise;
+
+  Detached(const Detached&) = delete;
+  Detached& operator=(const Detached&) = delete;
+  ~Detached() { handle_.resume(); }
+
+ private:
+  explicit Detached(std::coroutine_handle<> handle) : handle_(handle) {}
+
+  std::coroutine_handle<> handle_;
 };
 
 // For callers that are no coroutines: `then` gets the result.
