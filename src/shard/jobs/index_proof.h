@@ -1,7 +1,7 @@
 // Proves that the files of a build have given the store the entries that the documents call for.
 //
 // The scan sums the hashes of the entries that it computes. After the last file, the proof reads the index from the store, and
-// compares the sums. No write touches these keys while the index is SORTING.
+// compares the sums. Several threads may each read a piece. No write touches these keys while the index is SORTING.
 //
 // Files of an earlier sort have other sums, because documents have changed since. So the proof compares their entries one by one
 // with those of the present sort. A difference needs a side record, or a chunk that has left the copy.
@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "migration/ownership/ownership.h"
@@ -23,7 +24,7 @@ namespace terrane::shard {
 
 void AddToSum(const EntryPlace& entry, storage::Digest* sum);
 
-// Not thread-safe. Blocks on the disk. After an error it is of no use.
+// Only Sum is thread-safe, for different pieces. Blocks on the disk. After an error it is of no use.
 class IndexProof {
  public:
   // Returns when the store has all files whose steps are applied.
@@ -38,19 +39,33 @@ class IndexProof {
   absl::Status EndComparison(const Ownership& ownership, const EntryPlace& last);
   bool has_compared() const { return has_compared_; }
 
-  // After the last file: reads about so many bytes more, and returns how many it has read.
-  absl::StatusOr<size_t> Sum(size_t bytes);
-  bool has_summed() const { return has_summed_; }
-  int64_t summed_entries() const { return sum_.count; }
-  // `scanned` is the sum of the scan. False: only a new sort can tell whether an entry is wrong.
-  bool Fits(const storage::Digest& scanned) const { return sum_ == scanned; }
+  // A piece may end with this entry of an own file. Call it at even distances, in the order of the entries.
+  void AllowCut(const EntryPlace& last) { cuts_.push_back(SavePlace(last)); }
+  // After the last file and the comparison: the pieces that are not summed yet. The first call makes at most `most` pieces.
+  std::vector<size_t> OpenPieces(size_t most);
+  // Reads about so many bytes more of the piece, and returns how many it has read.
+  absl::StatusOr<size_t> Sum(size_t number, size_t bytes);
+  bool HasSummed(size_t number) const { return pieces_[number].is_summed; }
+  bool HasSummed() const;
+  // If that differs from the sum of the scan, only a new sort can tell whether an entry is wrong.
+  storage::Digest Total() const;
 
   // Gives up the view.
   void Rest();
   // Not empty: the index must not serve.
-  const std::string& problem() const { return problem_; }
+  const std::string& Problem() const;
 
  private:
+  struct Piece {
+    std::optional<terrane::v1::IndexPlace> passed;  // its next cursor begins after it
+    std::optional<terrane::v1::IndexPlace> last;    // nullopt: it reaches the end of the index
+    storage::Digest sum = {};
+    bool has_awaited = false;
+    bool is_summed = false;
+    std::string problem = {};
+  };
+
+  void AwaitFilesOnce(bool* has_awaited, std::string* problem) const;
   absl::Status Open();
   void Pass(const EntryPlace& place);
   absl::Status PassStoredBefore(const Ownership& ownership, const EntryPlace& place);
@@ -65,11 +80,13 @@ class IndexProof {
   std::shared_ptr<const storage::ReadView> view_;
   std::unique_ptr<storage::IndexCursor> stored_;
   std::optional<terrane::v1::IndexPlace> passed_;  // a new cursor begins after it
-  bool has_awaited_ = false;                       // the files that the comparison or the sum reads
+  bool has_awaited_ = false;                       // the files that the comparison reads
   bool has_compared_ = false;
-  bool has_summed_ = false;
-  storage::Digest sum_;  // of the sorted entries that were compared, and the stored ones after them
+  storage::Digest compared_;  // the sum of those sorted entries
   std::string problem_;
+
+  std::vector<terrane::v1::IndexPlace> cuts_;
+  std::vector<Piece> pieces_;  // they cover all entries after the compared ones
 };
 
 }  // namespace terrane::shard

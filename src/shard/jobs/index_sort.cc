@@ -26,6 +26,8 @@ constexpr double kTimeToProveAnEntry = 250;
 constexpr size_t kSlicesOfARound = 32;
 // One merge cannot keep more writers busy.
 constexpr size_t kMostFilesOfAStep = 3;
+// The threads of a proof can share an index at so many places of each file.
+constexpr size_t kCutsInAFile = 8;
 // Merging an entry and writing it are each half as much work as copying it.
 constexpr size_t kPassesOfAnEntry = 2;
 // Reading an entry for the proof is this much cheaper than copying it.
@@ -71,8 +73,7 @@ double IndexSort::Progress(int64_t documents) const {
   const double scan = static_cast<double>(document_bytes_) + kTimeToSortAnEntry * entries;
   if (scan == 0) return is_scanned_ ? 1 : 0;
   double done = scan + kTimeToWriteAnEntry * static_cast<double>(passed_);
-  for (const Target& target : targets_)
-    done += kTimeToProveAnEntry * static_cast<double>(target.proof.summed_entries());
+  for (const Target& target : targets_) done += kTimeToProveAnEntry * static_cast<double>(target.proof.Total().count);
   const double scanned_share =
       is_scanned_ || scanned_ >= documents ? 1 : static_cast<double>(scanned_) / static_cast<double>(documents);
   return std::min(1.0, scanned_share * done / (scan + (kTimeToWriteAnEntry + kTimeToProveAnEntry) * entries));
@@ -121,7 +122,7 @@ absl::StatusOr<IndexSort::Step> IndexSort::Advance(const Ownership& ownership, c
   for (Target& target : targets_) {
     target.now = indexes.Find(target.index.id());
     if (target.now != nullptr && !IsSameSort(target.index, *target.now)) target.now = nullptr;
-    if (target.findings.problem.empty()) target.findings.problem = target.proof.problem();
+    if (target.findings.problem.empty()) target.findings.problem = target.proof.Problem();
     if (target.now != nullptr && !target.findings.problem.empty()) return StepFor(target, v1::IndexBuildStep::FAIL);
   }
   absl::StatusOr<Step> step = OpenStep();
@@ -200,20 +201,23 @@ absl::StatusOr<IndexSort::Step> IndexSort::OpenStep() const {
       if (done != EntryAt(target.last_file->after())) return Aborted("an earlier sort has added a file meanwhile");
       return target.last_file;
     }
-    if (!target.proof.has_summed() || !target.proof.problem().empty()) continue;
-    if (!target.proof.Fits(target.findings.sum))
+    if (!target.proof.HasSummed() || !target.proof.Problem().empty()) continue;
+    if (target.proof.Total() != target.findings.sum)
       return Aborted("the files differ from the sort, so a new sort will compare their entries one by one");
     return StepFor(target, v1::IndexBuildStep::END_INGEST);
   }
   return Step();
 }
 
-absl::Status IndexSort::Prove(const Ownership& ownership, const Worked& worked, Target* target) const {
-  IndexProof& proof = target->proof;
-  if (!proof.has_compared())
-    TERRANE_RETURN_IF_ERROR(proof.EndComparison(ownership, EntryAt(target->now->record.done())));
-  TERRANE_ASSIGN_OR_RETURN(const size_t bytes, proof.Sum(kProvedForOneCopied * options_.slice_bytes));
-  return Report(worked, bytes / kProvedForOneCopied);
+absl::StatusOr<std::vector<IndexSort::ProofPiece>> IndexSort::Unproved(const Ownership& ownership, size_t targets) {
+  std::vector<ProofPiece> unproved;
+  for (Target& target : std::span(targets_).first(targets)) {
+    if (target.now == nullptr) continue;
+    if (!target.proof.has_compared())
+      TERRANE_RETURN_IF_ERROR(target.proof.EndComparison(ownership, EntryAt(target.now->record.done())));
+    for (const size_t number : target.proof.OpenPieces(options_.threads)) unproved.push_back({&target.proof, number});
+  }
+  return unproved;
 }
 
 absl::Status IndexSort::WriteFiles(const Ownership& ownership, const Worked& worked) {
@@ -231,20 +235,18 @@ absl::Status IndexSort::WriteFiles(const Ownership& ownership, const Worked& wor
     const bool continues = !ready.files.empty() && ready.target == current_;
     merged_.after = continues ? ready.last : targets_[current_].now->record.done();
   }
-  std::vector<Target*> unproved;
-  for (Target& target : std::span(targets_).first(ready.files.empty() ? current_ : ready.target)) {
-    if (target.now != nullptr && !target.proof.has_summed()) unproved.push_back(&target);
-  }
+  TERRANE_ASSIGN_OR_RETURN(const auto unproved, Unproved(ownership, ready.files.empty() ? current_ : ready.target));
   std::vector<storage::BuiltSegment> built(ready.files.size());
   const size_t first_proof = built.size() + (heap_.empty() ? 0 : 1);
   // The proofs take the threads that are free, until the files are written and the next entries are merged.
   std::atomic<size_t> awaited = first_proof;
   TERRANE_RETURN_IF_ERROR(SideBySide(first_proof + unproved.size(), [&](size_t i) -> absl::Status {
     if (i >= first_proof) {
-      Target* const target = unproved[i - first_proof];
+      const auto [proof, piece] = unproved[i - first_proof];
       do {
-        TERRANE_RETURN_IF_ERROR(Prove(ownership, worked, target));
-      } while (awaited > 0 && !target->proof.has_summed());
+        TERRANE_ASSIGN_OR_RETURN(const size_t bytes, proof->Sum(piece, kProvedForOneCopied * options_.slice_bytes));
+        TERRANE_RETURN_IF_ERROR(Report(worked, bytes / kProvedForOneCopied));
+      } while (awaited > 0 && !proof->HasSummed(piece));
       return absl::OkStatus();
     }
     const absl::Cleanup end = [&] { --awaited; };
@@ -265,6 +267,7 @@ absl::Status IndexSort::Merge(const Ownership& ownership, const Worked& worked, 
   const size_t most_files = std::clamp<size_t>(options_.threads - 1, 1, kMostFilesOfAStep);
   const bool is_wanted = targets_[current_].now != nullptr;
   IndexProof& proof = targets_[current_].proof;
+  const size_t cut_bytes = std::max<size_t>(options_.file_bytes / kCutsInAFile, 1);
   size_t last_at = 0;  // in the last file
   size_t unreported = 0;
   for (size_t bytes = 0; HasEntryOfCurrent() && bytes < most_files * options_.file_bytes; ++passed_) {
@@ -279,6 +282,7 @@ absl::Status IndexSort::Merge(const Ownership& ownership, const Worked& worked, 
       const auto size = storage::NativeBytes<uint32_t>(record.size());
       last_at = file.append(size.data(), size.size()).size();
       file.append(record);
+      if (file.size() / cut_bytes != (last_at - size.size()) / cut_bytes) proof.AllowCut(PlaceOfRecord(record));
     } else if (is_wanted && !proof.has_compared()) {
       TERRANE_RETURN_IF_ERROR(proof.Compare(ownership, PlaceOfRecord(record)));
     }

@@ -70,6 +70,10 @@ class IndexSort {
     IndexScan::Findings findings = {};
     Step last_file = {};
   };
+  struct ProofPiece {
+    IndexProof* proof;
+    size_t number;
+  };
   // Successive entries of one index, for the files of one step.
   struct Merged {
     size_t target = 0;
@@ -89,8 +93,8 @@ class IndexSort {
   absl::StatusOr<Step> OpenStep() const;
   // A round of work after the scan. REQUIRES: no step is open.
   absl::Status WriteFiles(const Ownership& ownership, const Worked& worked);
-  // Reads a slice, when all entries of the target are in the store.
-  absl::Status Prove(const Ownership& ownership, const Worked& worked, Target* target) const;
+  // The open pieces of the proofs of the first `targets`. REQUIRES: all their entries are in the store.
+  absl::StatusOr<std::vector<ProofPiece>> Unproved(const Ownership& ownership, size_t targets);
   // Takes the next entries of the current target. Those up to `merged->after` are in the index already.
   absl::Status Merge(const Ownership& ownership, const Worked& worked, Merged* merged);
   absl::StatusOr<storage::BuiltSegment> WriteFile(const Target& target, std::string_view records,
