@@ -175,6 +175,10 @@ MoveWork MoveTask::Work() const {
   const bool has_indexes = work.stage > Stage::kVerifying || (seen.indexes && seen.indexes->settled());
   work.indexes = has_indexes || record.reverses() != 0 ? 0 : static_cast<int>(seen.context.indexes.size());
   if (seen.indexes) work.index_seconds_left = static_cast<double>(seen.indexes->left_ms()) / 1000;
+  if (seen.indexes && seen.indexes->documents() > 0) {
+    work.index_progress =
+        static_cast<double>(seen.indexes->documents_added()) / static_cast<double>(seen.indexes->documents());
+  }
   if (seen.verify) work.hashed_bytes = static_cast<double>(seen.verify->bytes());
   if (!seen.import) return work;
   work.bytes = static_cast<double>(std::max(seen.import->bytes_total(), seen.import->bytes()));

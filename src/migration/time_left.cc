@@ -75,6 +75,7 @@ double SecondsLeft(std::span<const MoveWork> batch, size_t own, uint32_t turns) 
   double first_hashes = 0;    // those of them that are hashed beside the indexes
   double hashing_seconds = 0;
   double index_seconds = 0;
+  double index_progress = 0;
   int indexes = batch[own].indexes;
   const size_t end_of_turn = batch[own].stage == Stage::kVerifying ? own + 1 : (own / turns + 1) * turns;
   for (size_t i = 0; i < batch.size(); ++i) {
@@ -87,15 +88,18 @@ double SecondsLeft(std::span<const MoveWork> batch, size_t own, uint32_t turns) 
     }
     if (move.stage >= Stage::kVerifying) indexes = std::min(indexes, move.indexes);
     index_seconds = std::max(index_seconds, move.index_seconds_left);
+    if (move.index_seconds_left > 0) index_progress = std::max(index_progress, move.index_progress);
     if (i >= end_of_turn || move.stage > Stage::kVerifying) continue;
     if (move.hashed_bytes == 0) waiting_hashes += bytes;
     if (i < turns && sums.is_held_only_by_source) first_hashes = waiting_hashes;
     hashing_seconds = std::max(hashing_seconds, move.hash_seconds_left);
   }
-  if (index_seconds == 0 && indexes > 0) {
-    index_seconds = seconds(all_bytes * (kWorkOfScanning + kWorkOfAnEntry * indexes * sums.documents_per_byte),
-                            sums.is_held_only_by_source ? std::max(rate, kUnlimitedBytesPerSecond) : rate);
-  }
+  const double index_work = all_bytes * (kWorkOfScanning + kWorkOfAnEntry * indexes * sums.documents_per_byte);
+  const double alone = seconds((1 - index_progress) * index_work,
+                               sums.is_held_only_by_source ? std::max(rate, kUnlimitedBytesPerSecond) : rate);
+  if (index_seconds == 0 && indexes > 0) index_seconds = alone;
+  // Beside a hash, the indexes are slower than they will be after it.
+  if (hashing_seconds > 0 && alone > 0) index_seconds = std::min(index_seconds, hashing_seconds + alone);
   return seconds(to_copy, copy_rate) + std::max({hashing_seconds, index_seconds, seconds(first_hashes, hash_rate)}) +
          seconds(waiting_hashes - first_hashes, hash_rate);
 }

@@ -25,9 +25,10 @@ struct MoveWork {
   bool is_held_only_by_source = false;  // by its governor, which does not slow the target's indexes down
   int indexes = 0;                      // that the target has not built yet
   double hashed_bytes = 0;
-  double hashed_bytes_per_s = 0;  // this field and the next two: as measured
+  double hashed_bytes_per_s = 0;  // this field and the next three: as measured
   double hash_seconds_left = 0;
   double index_seconds_left = 0;
+  double index_progress = 0;  // from 0 to 1
 };
 
 // `batch` has the open moves in their order, of which `turns` work at the same time. 0: unknown.

@@ -41,12 +41,23 @@ TEST(TimeLeftTest, AWaitingMoveTakesOverWhatTheWorkingOnesMeasure) {
   std::vector<MoveWork> batch(4, {.stage = Stage::kCatchingUp, .bytes = 100e6, .bytes_per_s = 10e6, .indexes = 5});
   for (MoveWork* const move : {&batch[0], &batch[1]}) {
     move->stage = Stage::kVerifying;
-    move->hashed_bytes = 50e6;
-    move->hash_seconds_left = 3;
+    move->hashed_bytes = 100e6;
     move->index_seconds_left = 40;
   }
   EXPECT_DOUBLE_EQ(SecondsLeft(batch, 0, 2), 40);
   EXPECT_DOUBLE_EQ(SecondsLeft(batch, 3, 2), 40 + 5);
+}
+
+TEST(TimeLeftTest, TheIndexesGetFasterWhenTheHashBesideThemEnds) {
+  const MoveWork move{.stage = Stage::kVerifying,
+                      .bytes = 1000e6,
+                      .bytes_per_s = 10e6,
+                      .indexes = 5,
+                      .hashed_bytes = 50e6,
+                      .hash_seconds_left = 3,
+                      .index_seconds_left = 100,
+                      .index_progress = 0.1};
+  EXPECT_DOUBLE_EQ(SecondsLeft({&move, 1}, 0, 1), 3 + 27);
 }
 
 TEST(TimeLeftTest, LaterMovesHashAsFastAsTheLastOne) {

@@ -201,19 +201,15 @@ bool IndexBuilder::TakeTurn(CopyId copy) {
   } else {
     sorting_.erase(copy);
   }
-  const double progress = build.steps.Progress().value_or(0);
-  build.sorted_for += now - std::exchange(build.last_turn, now);
+  build.estimate.Note(now - std::exchange(build.last_turn, now), build.steps.Progress().value_or(0));
   if (status.ok() && !build.result.valid() && build.steps.HasSmallSort()) {
     sorting_.erase(copy);
     RunAside(&build, [this, copy, &build] { return FinishSmallSort(copy, &build.steps); });
   }
   MutexLock lock(mutex_);
   Report& report = reports_[copy];
-  // The sort has begun again. Smaller steps back come from documents that differ from the earlier ones.
-  if (progress < report.progress / 2) build.sorted_for = {};
-  const double took_ms = std::chrono::duration<double, std::milli>(build.sorted_for).count();
-  report.progress = progress;
-  report.left_ms = progress > 0 ? 1 + static_cast<int64_t>(took_ms * (1 - progress) / progress) : 0;
+  report.progress = build.estimate.progress();
+  report.left_ms = static_cast<int64_t>(build.estimate.Left().count());
   report.waiting = std::move(waiting);
   return status.ok();
 }

@@ -16,6 +16,7 @@
 #include "common/runtime/executor.h"
 #include "common/runtime/periodic.h"
 #include "shard/core.h"
+#include "shard/jobs/build_estimate.h"
 #include "shard/jobs/duplicate_searches.h"
 #include "shard/jobs/index_steps.h"
 #include "shard/transaction/lock_table.h"
@@ -51,7 +52,7 @@ class IndexBuilder {
     Build(storage::Store* store, CopyId copy, const IndexStepOptions& options) : steps(store, copy, options) {}
     IndexSteps steps;
     MonotonicTime last_turn = Clock::System()->Now();
-    MonotonicTime sorted_for{0};
+    BuildEstimate estimate;
     MonotonicTime not_before{0};
     // Of RunAside. The other copies work while it waits for the disk and the replicas.
     std::atomic<bool> is_busy{false};
