@@ -1,6 +1,7 @@
 #include "shard/open_sessions.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/crc32c.h"
 
@@ -23,7 +24,33 @@ void OpenSessions::Note(std::string_view session, int64_t first_open, MonotonicT
   const MutexLock lock(part.mutex);
   if (part.sessions.size() >= kMost / parts_.size() && !part.sessions.contains(name)) return;
   Open& open = part.sessions[name];
-  open = {std::max(open.first, first_open), now};
+  open.noted = now;
+  if (first_open <= open.first) return;
+  if (open.records >= kRecordsOfALargeWrite) {
+    const MutexLock ended_lock(ended_mutex_);
+    ended_[open.collection] += open.records;
+  }
+  open = {first_open, now};
+}
+
+void OpenSessions::NoteRecords(std::string_view session, CollectionId collection, int64_t records) {
+  if (records == 0 || session.size() != sizeof(Name)) return;
+  Part& part = PartOf(session);
+  const MutexLock lock(part.mutex);
+  const auto found = part.sessions.find(NameOf(session));
+  if (found == part.sessions.end()) return;
+  found->second.collection = collection;
+  found->second.records += records;
+}
+
+std::map<CollectionId, int64_t> OpenSessions::TakeEnded() {
+  const MutexLock lock(ended_mutex_);
+  return std::exchange(ended_, {});
+}
+
+bool OpenSessions::HasEnded() {
+  const MutexLock lock(ended_mutex_);
+  return !ended_.empty();
 }
 
 int64_t OpenSessions::FirstOpen(std::string_view session) {

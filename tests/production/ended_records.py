@@ -50,6 +50,14 @@ def _cluster(site: Site) -> tuple[Cluster, Any]:
     return cluster, client
 
 
+def _records_of_first_chunk(cluster: Cluster) -> int:
+    """A move counts them. The second one brings the chunk back."""
+    cluster.move("shop.t")
+    cluster.move("shop.t")
+    last = max(cluster.ask("move", "list")["migrations"], key=lambda move: int(move["id"]))
+    return int(last["fence_digest"].get("retries", {}).get("count", 0))
+
+
 def late_writes_never_run_twice(site: Site) -> None:
     cluster, client = _cluster(site)
     # These records stay, because their session writes nothing else.
@@ -94,9 +102,16 @@ def records_do_not_grow_with_documents(site: Site) -> None:
         # The last write of each session keeps its records.
         client.shop.t.delete_many({})
         client.shop.t.insert_many([{"k": 0}, {"k": DOCUMENTS}], ordered=False)
-        cluster.move("shop.t")
-        cluster.move("shop.t")
-        last = max(cluster.ask("move", "list")["migrations"], key=lambda move: int(move["id"]))
-        return int(last["fence_digest"].get("retries", {}).get("count", 0)) < 500
+        return _records_of_first_chunk(cluster) < 500
 
     wait_until(has_few, "the chunk has few of its 18,000 records left")
+
+
+def change_of_many_leaves_no_records(site: Site) -> None:
+    """No later write tells the shards that the statement has ended."""
+    cluster, client = _cluster(site)
+    client.shop.t.insert_many({"k": n} for n in range(DOCUMENTS))
+    client.shop.t.insert_many([{"k": 0}, {"k": DOCUMENTS}], ordered=False)
+    client.shop.t.delete_many({})
+
+    wait_until(lambda: _records_of_first_chunk(cluster) < 10, "the records of the delete are gone")

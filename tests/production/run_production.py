@@ -159,6 +159,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "UpgradeNamesAnOldLeader": unequal_replicas.upgrade_names_an_old_leader,
     "LateWritesNeverRunTwice": ended_records.late_writes_never_run_twice,
     "RetryRecordsDoNotGrowWithDocuments": ended_records.records_do_not_grow_with_documents,
+    "ChangeOfManyLeavesNoRecords": ended_records.change_of_many_leaves_no_records,
     "BatchesOutlastKills": batches.outlast_kills,
     "BatchesBeginAnewAfterAMoveByHand": batches.begin_anew_after_a_move_by_hand,
     "FoldsOutlastKills": folds.outlast_kills,

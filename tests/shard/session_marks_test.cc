@@ -167,5 +167,24 @@ TEST_F(SessionMarksTest, SearchesBecomeRareWhileTheyFindNothing) {
   EXPECT_EQ(retention.ExpireRetries(began + std::chrono::seconds(3)), kWrites);
 }
 
+TEST_F(SessionMarksTest, ALargeWriteThatIsReleasedEndsThePauseOfTheSearches) {
+  constexpr int kDocuments = OpenSessions::kRecordsOfALargeWrite;
+  std::vector<std::string> documents;
+  for (int id = 2; id <= kDocuments; ++id) documents.push_back(StrCat(R"({"k": "a", "_id": )", id, "}"));
+  v1::ShardInsertResponse inserted;
+  ASSERT_EQ(Insert(InsertOf(documents, RouteTo()), &inserted), absl::OkStatus());
+  ASSERT_EQ(Send(Increment(1, v1::WriteStatement::ALL)).value().counts().modified(), kDocuments);
+  ASSERT_EQ(Send(Increment(1)).status(), absl::OkStatus()) << "the page is applied after this";
+  Retention retention(&host_->core(), {.least_retries_to_end = 1});
+  const WallTime now = Clock::System()->Wall();
+  EXPECT_EQ(retention.ExpireRetries(now), 0U);
+
+  v1::ShardWriteRequest release = Increment(2);
+  release.clear_statements();
+  v1::ShardWriteResponse response;
+  ASSERT_EQ(Write(&WritePath::Write, release, &response), absl::OkStatus());
+  EXPECT_EQ(retention.ExpireRetries(now), kDocuments);
+}
+
 }  // namespace
 }  // namespace terrane::shard

@@ -14,6 +14,7 @@
 #include "proxy/write/earlier_attempts.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
+#include "proxy/write/record_release.h"
 
 namespace terrane::proxy {
 namespace {
@@ -65,6 +66,8 @@ class ListRun {
       is_repeating_ = false;
     }
     AssumeNoLaneRuns();
+    if (!release_.empty())
+      (co_await release_.Send(context_, retry_.statement() + std::ssize(list_.statements))).IgnoreError();
     const auto ended = static_cast<size_t>(std::ranges::find(has_ended_, 0) - has_ended_.begin());
     outcomes_.resize(std::min(first_ + ended, end_));
     answer_.is_out_of_time = outcomes_.size() < list_.statements.size() && !has_stopped_;
@@ -274,7 +277,12 @@ class ListRun {
   Task<WriteOutcome> RunAlone(const WriteContext& context, const Write& write, Way way) {
     if (way == Way::kAllMatches && list_.step)
       co_return co_await ChangeSomeMatches(context, write, *list_.step, answer_by_, &answer_.resume_token);
-    if (way == Way::kAllMatches) co_return co_await ChangeAllMatches(context, write);
+    if (way == Way::kAllMatches) {
+      WriteOutcome outcome = co_await ChangeAllMatches(context, write);
+      const MutexLock lock(mutex_);
+      if (loan_ && outcome.status.ok()) release_.Add(context, write, outcome.counts);
+      co_return outcome;
+    }
     Counts counts = co_await ChangeOne(context, write);
     co_return OutcomeOf(std::move(counts));
   }
@@ -387,6 +395,7 @@ class ListRun {
   bool has_stopped_ ABSL_GUARDED_BY(mutex_) = false;  // an ordered statement has failed
   size_t end_ ABSL_GUARDED_BY(mutex_) = SIZE_MAX;     // after that one
   absl::Status refusal_ ABSL_GUARDED_BY(mutex_);      // preferably one that may pass again
+  RecordRelease release_ ABSL_GUARDED_BY(mutex_);
 };
 
 // If another client's open transaction has created the collection with a collation, no document may enter. The undo would have

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "common/base/strings.h"
@@ -28,6 +29,7 @@ constexpr size_t kRecordsInABucket = 2048;
 constexpr int kRemovedPerEntry = 1000;
 constexpr size_t kRemovedBytes = 4 << 20;
 constexpr std::chrono::milliseconds kShortestEndingPause(2000);
+constexpr int64_t kMostReadsForAnEndedRecord = 8;
 
 // The published digest of a chunk is old.
 int64_t RetriesIn(const storage::ReadView& view, const OwnedChunk& chunk) {
@@ -127,6 +129,7 @@ bool Retention::HasMoreToExpire() const {
 }
 
 size_t Retention::ExpireRetries(WallTime now) {
+  for (const auto& [collection, records] : core_->sessions->TakeEnded()) EndPauses(collection, records);
   if (!core_->proposer->ServingTerm().ok()) {
     walks_.clear();
     endings_.clear();
@@ -161,6 +164,20 @@ size_t Retention::ExpireRetries(WallTime now) {
     core_->proposer->ProposeAndWait(std::move(entry), kEntryTimeout).IgnoreError();  // the next call tries again
   }
   return removed;
+}
+
+void Retention::EndPauses(CollectionId collection, int64_t ended) {
+  const auto ownership = core_->applier->View();
+  const auto view = core_->store->View();
+  std::vector<ChunkName> names;
+  int64_t records = 0;
+  for (const OwnedChunk* chunk : ownership->All()) {
+    if (chunk->collection != collection || chunk->state != ChunkState::kOwned) continue;
+    names.emplace_back(chunk->copy, chunk->range.min);
+    records += RetriesIn(*view, *chunk);
+  }
+  if (records > kMostReadsForAnEndedRecord * ended) return;
+  for (const ChunkName& name : names) endings_.erase(name);
 }
 
 bool Retention::MayHaveEnded(const OwnedChunk& chunk, const Ending& ending, int64_t now_ms) const {

@@ -68,6 +68,8 @@ class Retention {
   };
   using ChunkName = std::pair<CopyId, std::string>;  // with range.min
 
+  // So many records have ended. If that pays, the chunks of the collection are searched at once.
+  void EndPauses(CollectionId collection, int64_t ended);
   bool MayHaveEnded(const OwnedChunk& chunk, const Ending& ending, int64_t now_ms) const;
   void EndRound(int64_t now_ms, const Walk& walk, Ending* ending) const;
   void ExpireMarks(int64_t now_ms);

@@ -56,7 +56,7 @@ void Upkeep::ExpireAndTrim() {
   const std::shared_lock lock(running_, std::try_to_lock);
   if (!lock) return;
   ExpireDocuments();
-  if (Clock::System()->Now() < trimmed_at_ + kRetentionInterval) return;
+  if (Clock::System()->Now() < trimmed_at_ + kRetentionInterval && !host_->core().sessions->HasEnded()) return;
   for (bool has_more = true; has_more && !Pauses();) {
     retention_->TrimOplog();
     has_more = ExpireRetries();

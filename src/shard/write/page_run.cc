@@ -269,7 +269,12 @@ class PageSearch : public WriteOperation {
 
 Task<> WritePath::RunPage(CallState call, const v1::ShardWriteRequest& request, v1::ShardWriteResponse* response) {
   const auto search = std::make_shared<PageSearch>(core_, &groups_, std::move(call), &request, response);
-  co_return co_await search->Run();
+  const absl::Status status = co_await search->Run();
+  for (const v1::WriteResult& result : response->results()) {
+    core_->sessions->NoteRecords(request.session(), CollectionId(request.route().collection_id()),
+                                 result.counts().matched() + result.counts().deleted());
+  }
+  co_return status;
 }
 
 }  // namespace terrane::shard

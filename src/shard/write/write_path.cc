@@ -52,9 +52,11 @@ absl::Status CheckWrite(const Core& core, const CallState& call, const v1::Shard
 
 void WritePath::Write(CallState call, const v1::ShardWriteRequest* request, v1::ShardWriteResponse* response,
                       DoneCallback done) {
+  core_->sessions->Note(request->session(), request->first_open(), core_->clock->Now());
+  // The proxy only releases the session's retry records.
+  if (request->statements().empty() && request->first_open() > 0) return done(core_->proposer->ServingTerm().status());
   if (absl::Status bad = CheckWrite(*core_, call, *request); !bad.ok()) return done(std::move(bad));
   core_->counts->writes.fetch_add(1, std::memory_order_relaxed);
-  core_->sessions->Note(request->session(), request->first_open(), core_->clock->Now());
   const v1::WriteStatement& first = request->statements(0);
   const auto run = first.scope() != v1::WriteStatement::ALL ? &WritePath::RunStatements
                    : first.listed().empty()                 ? &WritePath::RunPage
