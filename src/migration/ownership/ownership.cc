@@ -195,8 +195,7 @@ EntryResult Ownership::ApplyForgetMoves(const v1::ForgetMoves& entry, Position p
   // The metadata service forgets a move only after both shards have confirmed its end. So a move that still uses a
   // chunk or pin here must not be forgotten.
   if (const std::optional<MigrationId> open = OpenMoveBelow(below)) {
-    return Refuse(Outcome::kConflict,
-                  StrCat("migration ", open->value(), " has not ended here, so it cannot be forgotten"));
+    return Refuse(Outcome::kConflict, StrCat("move ", open->value(), " has not ended here, so it cannot be forgotten"));
   }
   dead_.erase(dead_.begin(), dead_.lower_bound(below));
   dead_below_ = below;

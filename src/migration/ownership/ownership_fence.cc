@@ -22,7 +22,7 @@ bool BelongsToLaterMove(const OwnedChunk& chunk, const MoveRef& move) {
 }
 
 EntryResult RefuseOtherMove(const OwnedChunk& chunk) {
-  return Refuse(Outcome::kConflict, StrCat("the chunk is in migration ", chunk.move.id.value()));
+  return Refuse(Outcome::kConflict, StrCat("the chunk is in move ", chunk.move.id.value()));
 }
 
 }  // namespace
@@ -95,7 +95,7 @@ EntryResult Ownership::ApplyFenceReads(const v1::FenceReadsEntry& entry, Positio
     }
   }
   return Refuse(Outcome::kNoFence, StrCat("there is no fence at ", entry.fence(), " of attempt ", move.attempt.value(),
-                                          " of migration ", move.id.value(), " here"));
+                                          " of move ", move.id.value(), " here"));
 }
 
 EntryResult Ownership::ApplyRelease(const v1::ReleaseCopy& entry, Position position) {

@@ -14,7 +14,7 @@ namespace {
 std::optional<EntryResult> RefuseImport(const OwnedChunk* chunk, CopyId copy, const MoveRef& move) {
   if (chunk == nullptr) return Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " is not prepared here"));
   if (chunk->move.id != move.id) {
-    return Refuse(Outcome::kConflict, StrCat("copy ", copy.value(), " belongs to migration ", chunk->move.id.value()));
+    return Refuse(Outcome::kConflict, StrCat("copy ", copy.value(), " belongs to move ", chunk->move.id.value()));
   }
   // A copy that is complete or owned accepts no entries of its import.
   if (chunk->state != ChunkState::kImporting) return RefuseState(*chunk);
@@ -66,8 +66,7 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
     OwnedChunk* chunk = MutableImport(copy, move.id);
     if (chunk == nullptr) chunk = &copies_[copy].begin()->second;
     if (chunk->move.id != move.id) {
-      return Refuse(Outcome::kConflict,
-                    StrCat("copy ", copy.value(), " is in use by migration ", chunk->move.id.value()));
+      return Refuse(Outcome::kConflict, StrCat("copy ", copy.value(), " is in use by move ", chunk->move.id.value()));
     }
     if (chunk->state == ChunkState::kImporting && chunk->move.attempt < move.attempt) {
       chunk->move = move;

@@ -17,7 +17,7 @@ inline EntryResult Done(Outcome outcome, Position position, ChunkDigest digest =
 }
 inline EntryResult RefuseDead(const MoveRef& move) {
   return Refuse(Outcome::kStaleAttempt,
-                StrCat("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"));
+                StrCat("attempt ", move.attempt.value(), " of move ", move.id.value(), " has ended"));
 }
 inline EntryResult RefuseUnknown(CopyId copy, const KeyRange& range) {
   return Refuse(Outcome::kNoSuchChunk, StrCat("copy ", copy.value(), " has no chunk ", range.ToString(), " here"));

@@ -23,7 +23,7 @@ EntryResult Ownership::ApplySplitBegin(const v1::SplitBegin& entry, Position pos
   OwnedChunk* chunk = FindExact(owned->copy, range);
   if (chunk->state != ChunkState::kOwned) return RefuseState(*chunk);
   if (chunk->move.id.value() != 0) {
-    return Refuse(Outcome::kConflict, StrCat("the chunk is in migration ", chunk->move.id.value()));
+    return Refuse(Outcome::kConflict, StrCat("the chunk is in move ", chunk->move.id.value()));
   }
   if (entry.at() <= range.min || !range.Contains(entry.at())) {
     return Refuse(Outcome::kConflict, "the split point is not inside the chunk");

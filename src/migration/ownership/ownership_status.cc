@@ -66,7 +66,7 @@ absl::Status ToStatus(const Verdict& verdict, const std::string& this_shard) {
       detail.set_reason(v1::ErrorDetail::CHUNK_FENCED);
       detail.set_migration_id(verdict.move.id.value());
       detail.set_attempt(verdict.move.attempt.value());
-      return rpc::WithDetail(Unavailable("the chunk is being switched by migration ", verdict.move.id.value()), detail);
+      return rpc::WithDetail(Unavailable("the chunk is being switched by move ", verdict.move.id.value()), detail);
     case Verdict::Kind::kAhead:
       detail.set_reason(v1::ErrorDetail::ROUTE_AHEAD);
       return rpc::WithDetail(Unavailable("the request's route is newer than what this shard knows"), detail);

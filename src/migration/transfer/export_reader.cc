@@ -38,7 +38,7 @@ absl::Status CheckExport(const Ownership& ownership, const v1::MoveRef& move, Co
   const MoveRef ref = FromProto(move);
   if (ownership.IsDead(ref)) {
     return rpc::WithReason(
-        FailedPrecondition("attempt ", ref.attempt.value(), " of migration ", ref.id.value(), " has ended"),
+        FailedPrecondition("attempt ", ref.attempt.value(), " of move ", ref.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
   }
   // The records are disjoint and in key order, so go through them along the range.

@@ -292,7 +292,7 @@ absl::Status ImportDriver::Wanted(const MoveRef& move) const {
   const std::shared_ptr<const Ownership> ownership = host_.ownership();
   if (ownership->IsDead(move)) {
     return rpc::WithReason(
-        FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
+        FailedPrecondition("attempt ", move.attempt.value(), " of move ", move.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
   }
   if (ownership->FindImport(copy_, move.id) == nullptr)

@@ -73,7 +73,7 @@ absl::StatusOr<OwnedChunk> ImportManager::Record(const MoveRef& move, CopyId cop
   if (chunk != nullptr && !ownership->IsDead(move)) return *chunk;
   if (ownership->IsDead(move)) {
     return rpc::WithReason(
-        FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
+        FailedPrecondition("attempt ", move.attempt.value(), " of move ", move.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
   }
   return NotFound("copy ", copy.value(), " is not prepared here for migration ", move.id.value());

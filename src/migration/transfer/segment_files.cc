@@ -229,7 +229,7 @@ absl::StatusOr<v1::HoldSegmentResponse> SegmentFiles::Hold(const v1::HoldSegment
   const CopyId copy(request.copy_id());
   if (move != MoveRef() && options_.ownership()->IsDead(move)) {
     return rpc::WithReason(
-        FailedPrecondition("attempt ", move.attempt.value(), " of migration ", move.id.value(), " has ended"),
+        FailedPrecondition("attempt ", move.attempt.value(), " of move ", move.id.value(), " has ended"),
         v1::ErrorDetail::STALE_ATTEMPT);
   }
   if (!options_.peers) return FailedPrecondition("this shard has one replica");
