@@ -6,6 +6,7 @@
 #include "cluster/workload/filter_shape.h"
 #include "common/base/suggest.h"
 #include "common/base/units.h"
+#include "common/limits/entries_name.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
 #include "document/shard_key_text.h"
@@ -52,7 +53,7 @@ absl::Status Explain(client::Client& client, const absl::Status& status, std::st
 }
 
 absl::StatusOr<v1::CollectionInfo> FindCollection(Cli& cli, client::Client& client, std::string_view name) {
-  if (name.starts_with("unique-") && name.find('.') == std::string_view::npos) {
+  if (IsNameOfEntries(name)) {
     TERRANE_ASSIGN_OR_RETURN(const v1::ListChunksResponse chunks, client.ListChunks(name, cli.Call()));
     v1::CollectionInfo entries;
     entries.mutable_collection()->set_name(std::string(name));

@@ -57,6 +57,8 @@ def expect_unique(users: Any) -> None:
 def hold_wherever_the_data_goes(site: Site) -> None:
     cluster = Cluster(site, secured=False)
     users = sharded_users(cluster)
+    assert "300 documents read" in cluster.run("check")
+    wait_until(lambda: int(cluster.status().get("documents", 0)) == 300, "the status counts no entries")
     expect_unique(users)
     for collection in USERS, entries_of(cluster):
         chunk = cluster.ask("chunk", "list", collection)["chunks"][0]["chunk"]
@@ -64,7 +66,9 @@ def hold_wherever_the_data_goes(site: Site) -> None:
                     "--reversible", "1h", "--wait")
         expect_unique(users)
         moves = cluster.ask("move", "list")["migrations"]
-        cluster.run("move", "rollback", next(str(move["id"]) for move in moves if move["stage"] == "REVERSIBLE"))
+        move = next(str(move["id"]) for move in moves if move["stage"] == "REVERSIBLE")
+        assert (f"(index mail_1 of {USERS})" in cluster.run("move", "show", move)) == (collection != USERS)
+        cluster.run("move", "rollback", move)
         expect_unique(users)
 
     for key, is_global in ({"_id": "hashed"}, True), ({"mail": 1}, False), ({"team": 1}, True):

@@ -233,7 +233,8 @@ absl::Status RunCheck(Node& node, const v1::CheckRequest& request, MonotonicTime
       continue;
     }
     ++chunks;
-    if (audited->answer.ok()) documents += audited->answer->scanned().documents().count();
+    if (audited->answer.ok() && collection.entries_of() == 0)
+      documents += audited->answer->scanned().documents().count();
     const std::string where = StrCat(collection.name(), " ", RangeText(collection, audited->chunk.range()));
     if (const auto wrong = JudgeAudit(*audited, where)) {
       if (!report(WithRangeText(*wrong, collection, audited->chunk.range()))) {

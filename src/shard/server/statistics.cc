@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/hybrid_clock.h"
+#include "common/limits/entries_name.h"
 #include "migration/ownership/state_records.h"
 #include "shard/write/write_brake.h"
 
@@ -28,7 +29,8 @@ v1::ShardStatistics StatisticsCollector::ReadStore() const {
         case ChunkState::kOwned:
         case ChunkState::kWriteFenced:
         case ChunkState::kReadFenced:
-          statistics.set_documents(statistics.documents() + chunk->digest.documents.count);
+          if (!IsNameOfEntries(chunk->collection_name))
+            statistics.set_documents(statistics.documents() + chunk->digest.documents.count);
           statistics.set_document_bytes(statistics.document_bytes() + chunk->digest.documents.bytes);
           statistics.set_chunks(statistics.chunks() + 1);
           break;

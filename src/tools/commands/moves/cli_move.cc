@@ -8,6 +8,7 @@
 #include "common/base/polling.h"
 #include "common/base/progress.h"
 #include "common/base/units.h"
+#include "common/limits/entries_name.h"
 #include "common/runtime/process.h"
 #include "tools/cli_command.h"
 #include "tools/interrupt.h"
@@ -29,6 +30,24 @@ struct OneMoveOptions {
 };
 
 // The range as text for people. Hex digits if the collection no longer exists.
+std::string TitleOfEntries(const v1::Collection& collection, const v1::Index& index) {
+  return StrCat("index ", index.name(), " of ", collection.name());
+}
+
+// Empty: the move has documents of an application, or its index is not known.
+std::string IndexOfMove(Cli& cli, client::Client& client, const v1::ShowMigrationResponse& response) {
+  if (!IsNameOfEntries(response.collection())) return "";
+  const v1::ListCollectionsResponse all = client.ListCollections(cli.Call()).value_or(v1::ListCollectionsResponse());
+  for (const v1::CollectionInfo& info : all.collections()) {
+    for (const v1::Index& index : info.collection().indexes()) {
+      if (index.global().entries() == response.migration().collection_id())
+        return TitleOfEntries(info.collection(), index);
+    }
+  }
+  return "";
+}
+
+// What follows the name of the collection.
 std::string RangeOf(Cli& cli, client::Client& client, const v1::ShowMigrationResponse& response) {
   document::ShardKeyPattern pattern;
   absl::StatusOr<v1::CollectionInfo> info = FindCollection(cli, client, response.collection());
@@ -36,7 +55,8 @@ std::string RangeOf(Cli& cli, client::Client& client, const v1::ShowMigrationRes
     if (absl::StatusOr<document::ShardKeyPattern> parsed = PatternOf(info->collection()); parsed.ok())
       pattern = *parsed;
   }
-  return DescribeRange(response.migration().range(), pattern);
+  const std::string index = IndexOfMove(cli, client, response);
+  return StrCat(index.empty() ? "" : StrCat("(", index, ") "), DescribeRange(response.migration().range(), pattern));
 }
 
 std::string StageInList(const v1::Migration& m) {
@@ -60,8 +80,7 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
     by_id[info.collection().id()] = &info.collection();
     names[info.collection().id()] = info.collection().name();
     for (const v1::Index& index : info.collection().indexes()) {
-      if (index.has_global())
-        names[index.global().entries()] = StrCat("index ", index.name(), " of ", info.collection().name());
+      if (index.has_global()) names[index.global().entries()] = TitleOfEntries(info.collection(), index);
     }
   }
   std::vector<std::vector<std::string>> rows;
