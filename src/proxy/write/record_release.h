@@ -1,4 +1,4 @@
-// Tells shards that nobody will repeat a change of many documents, so that they remove its retry records now.
+// Tells shards that the proxy will not retry an updateMany or deleteMany, so that they remove its retry records now.
 //
 // The session's next write would tell them too, but it may never come. This header includes gRPC.
 #pragma once
