@@ -15,6 +15,7 @@ namespace {
 constexpr int64_t kBytesForADeletion = 400;
 // A move of so many table files costs much more than the flush that frees them.
 constexpr uint64_t kFilesWorthAFlush = 4;
+constexpr std::chrono::hours kLongestWait(1);
 
 // UINT64_MAX: there is no view.
 uint64_t SequenceOfOldestView(const Database& database) {
@@ -154,6 +155,7 @@ bool Janitor::Interrupted() const {
 bool Janitor::Pause(CopyId copy, std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
   if (changed_.wait_for(lock, time, [this] { return stop_ || forget_; })) return false;
+  if (more_expected_.contains(copy) && Clock::System()->Now() < yields_until_) return false;
   return std::ranges::none_of(waiting_, [copy](const Drop& drop) { return drop.copy == copy && !drop.range; });
 }
 
@@ -183,11 +185,16 @@ bool Janitor::MeasureParts(std::unique_lock<std::mutex>* lock) {
   return true;
 }
 
-bool Janitor::IsDue(const Drop& drop, const Circumstances& now) const {
+MonotonicTime Janitor::EndOfPatience(const Drop& first, const Drop& last, const Circumstances& now) {
   constexpr uint64_t kSmallCopyBytes = 16 << 20;
   constexpr uint64_t kBytesForASecond = 4 << 20;
   constexpr std::chrono::seconds kLongestPatience(600);
-  constexpr std::chrono::hours kLongestWait(1);
+  if (last.copy_bytes <= kSmallCopyBytes || now.is_short_of_space) return {};
+  const auto patience = std::min(std::chrono::seconds(last.copy_bytes / kBytesForASecond), kLongestPatience);
+  return std::min<MonotonicTime>(first.scheduled + kLongestWait, last.scheduled + patience);
+}
+
+bool Janitor::IsDue(const Drop& drop, const Circumstances& now) const {
   const Drop* last = &drop;
   uint64_t bytes = 0;
   for (const Drop& other : waiting_) {
@@ -201,21 +208,20 @@ bool Janitor::IsDue(const Drop& drop, const Circumstances& now) const {
   const MonotonicTime time = Clock::System()->Now();
   if (time - drop.scheduled >= kLongestWait) return true;
   if (!last->bytes || (bytes >= pace_.least_file_drop_bytes && now.oldest_view <= last->sequence)) return false;
-  const bool waits =
-      last->copy_bytes > kSmallCopyBytes && (bytes < last->copy_bytes / 4 || more_expected_.contains(drop.copy));
-  const auto patience = std::min(std::chrono::seconds(last->copy_bytes / kBytesForASecond), kLongestPatience);
-  return !waits || now.is_short_of_space || time - last->scheduled >= patience;
+  const bool waits = bytes < last->copy_bytes / 4 || more_expected_.contains(drop.copy);
+  return !waits || time >= EndOfPatience(drop, *last, now);
 }
 
 std::vector<Janitor::Drop> Janitor::TakeRunnable(const Circumstances& now) {
   const auto due = std::ranges::find_if(waiting_, [&](const Drop& drop) { return IsDue(drop, now); });
   if (due == waiting_.end()) return {};
   const CopyId copy = due->copy;
-  more_expected_.erase(copy);
   const auto taken =
       std::stable_partition(waiting_.begin(), waiting_.end(), [copy](const Drop& drop) { return drop.copy != copy; });
   std::vector<Drop> drops(std::make_move_iterator(taken), std::make_move_iterator(waiting_.end()));
   waiting_.erase(taken, waiting_.end());
+  const auto [first, last] = std::ranges::minmax_element(drops, {}, &Drop::number);
+  yields_until_ = EndOfPatience(*first, *last, now);
   std::stable_partition(drops.begin(), drops.end(), [](const Drop& drop) { return !drop.range; });
   return drops;
 }
@@ -225,7 +231,7 @@ void Janitor::Remove(std::vector<Drop> drops) {
   first.keeps_retries = std::ranges::all_of(drops, [](const Drop& drop) { return drop.range || drop.keeps_retries; });
   const absl::Status status = first.range ? DropParts(*database_(), drops) : DropWhole(*database_(), first);
   if (Interrupted()) return;
-  if (first.range && absl::IsCancelled(status)) {  // the rest of the copy has followed
+  if (first.range && absl::IsCancelled(status)) {  // more of the copy is leaving
     std::lock_guard lock(mutex_);
     if (!forget_) std::ranges::move(drops, std::back_inserter(waiting_));
     return;
@@ -344,6 +350,7 @@ absl::Status Janitor::DropParts(Database& database, const std::vector<Drop>& par
 
   // Files are changed durably at once. So the entries that allow this must be durable first.
   if (by_files) TERRANE_RETURN_IF_ERROR(FlushFor(database, last, bytes));
+  if (!Pause(copy, {})) return absl::CancelledError("the removal was interrupted");
   // For a smaller share, the deletions are less work than writing all other entries again.
   if (constexpr uint64_t kLeastShare = 16; by_files && bytes >= last.copy_bytes / kLeastShare) {
     const DroppedEntries dropped{copy, is_dropped, [this, copy](int64_t read) { return Worked(copy, read); }};

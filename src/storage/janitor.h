@@ -2,7 +2,7 @@
 //
 // The index entries of a part lie all over its copy's indexes, so its removal reads them all. A part of a large copy
 // therefore waits for a while if it is small or more are expected, and shares that pass with the parts that follow. If the last
-// part follows, no pass is needed.
+// part follows, no pass is needed. A pass that has begun stops too when more parts are expected, as in the next step of a drain.
 //
 // Large parts go by files: the pass rewrites those of the indexes, and those of the documents are deleted. Older views would
 // notice that, so it waits until they have ended. They would keep the space anyway.
@@ -76,6 +76,8 @@ class Janitor {
   };
 
   void Run();
+  // Until then, the parts of one copy may wait for further ones.
+  static MonotonicTime EndOfPatience(const Drop& first, const Drop& last, const Circumstances& now);
   // These three require mutex_. The first may release it for a while, and returns true if it has.
   bool MeasureParts(std::unique_lock<std::mutex>* lock);
   bool IsDue(const Drop& drop, const Circumstances& now) const;
@@ -105,6 +107,7 @@ class Janitor {
   std::condition_variable changed_;
   std::deque<Drop> waiting_;
   std::set<CopyId> more_expected_;
+  MonotonicTime yields_until_{};  // EndOfPatience of the running pass
   bool busy_ = false;
   bool forget_ = false;
   bool stop_ = false;

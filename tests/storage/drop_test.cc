@@ -188,6 +188,24 @@ TEST_F(LargePartTest, WaitsForPartsThatAreExpected) {
   EXPECT_EQ(Count(kCopy), 2990);
 }
 
+TEST_F(LargePartTest, StopsItsPassWhenMorePartsBeginToLeave) {
+  std::promise<void> begun;
+  std::once_flag first_file;
+  store_->PaceRemovals([&](int64_t, const std::function<bool()>&) {
+    std::call_once(first_file, [&] {
+      store_->ExpectMoreDrops(kCopy, true);
+      begun.set_value();
+    });
+  });
+  std::future<absl::Status> done = std::async(std::launch::async, [&] { return Drop(kCopy, KeyRange{"", Key(3000)}); });
+  begun.get_future().wait();
+  ASSERT_OK(Drop(kNeighbour));
+  EXPECT_EQ(Count(kCopy), kDocuments);
+  store_->ExpectMoreDrops(kCopy, false);
+  ASSERT_OK(done.get());
+  EXPECT_EQ(Count(kCopy), 3000);
+}
+
 TEST_F(DropTest, ATinyCopyGoesWithoutAFlush) {
   ASSERT_NO_FATAL_FAILURE(Open());
   for (CopyId copy : {CopyId(6), kCopy, kNeighbour}) Fill(copy, 0, 10);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <set>
 
 #include "absl/cleanup/cleanup.h"
 #include "common/base/status.h"
@@ -73,6 +74,13 @@ std::shared_ptr<const Ownership> Applier::View() const {
 
 void Applier::Publish() {
   view_.Set(std::make_shared<const Ownership>(ownership_));
+  const auto is_leaving = [](const OwnedChunk* chunk) {
+    return chunk->move.id.value() != 0 && chunk->state != ChunkState::kImporting && !chunk->import;
+  };
+  std::set<CopyId> shrinking;
+  for (const v1::DropCopy& dropping : ownership_.dropping()) shrinking.emplace(dropping.copy_id());
+  for (const CopyId copy : shrinking)
+    store_->ExpectMoreDrops(copy, std::ranges::any_of(ownership_.OfCopy(copy), is_leaving));
 }
 
 Position Applier::AppliedPosition() {
@@ -261,10 +269,6 @@ void Applier::ScheduleDrops() {
       std::lock_guard lock(finished->mutex);
       finished->done.emplace_back(copy, range);
     };
-    const auto is_leaving = [](const OwnedChunk* chunk) {
-      return chunk->move.id.value() != 0 && chunk->state != ChunkState::kImporting && !chunk->import;
-    };
-    if (!whole) store_->ExpectMoreDrops(copy, std::ranges::any_of(ownership_.OfCopy(copy), is_leaving));
     keeps_retries ? store_->ScheduleDropOfDocuments(copy, std::move(done))
                   : store_->ScheduleDrop(copy, whole ? std::nullopt : std::optional(range), std::move(done));
   }
