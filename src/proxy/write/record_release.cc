@@ -25,9 +25,7 @@ Task<> ReleaseAt(const WriteContext& context, std::string key, int64_t first_ope
 }  // namespace
 
 void RecordRelease::Add(const WriteContext& context, const Write& write, const v1::RetryRecord& counts) {
-  if (counts.matched() + counts.deleted() < kLeastRecordsToRelease || context.session.empty() ||
-      context.in_transaction())
-    return;
+  if (counts.matched() < kLeastRecordsToRelease || context.session.empty() || context.in_transaction()) return;
   const auto map = context.Map();
   if (map->feature_level() < kVersion03Level) return;
   for (const WalkPiece& piece : FitToChunks(*map, context.collection->id, PiecesOf(write.plan))) {

@@ -272,7 +272,7 @@ Task<> WritePath::RunPage(CallState call, const v1::ShardWriteRequest& request, 
   const absl::Status status = co_await search->Run();
   for (const v1::WriteResult& result : response->results()) {
     core_->sessions->NoteRecords(request.session(), CollectionId(request.route().collection_id()),
-                                 result.counts().matched() + result.counts().deleted());
+                                 result.counts().matched());
   }
   co_return status;
 }
