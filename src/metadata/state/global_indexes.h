@@ -3,6 +3,7 @@
 
 #include <string>
 
+#include "common/limits/entries_name.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
@@ -13,11 +14,6 @@ bool ContainsShardKey(const v1::Index& index, const std::string& shard_key);
 // Makes the indexes global that need it under the present or the coming shard key, and the others local. Returns whether
 // that has changed one.
 bool FitGlobalIndexes(v1::Collection* collection, bool has_one_chunk);
-
-// Of the hidden collection with this id. The names of applications' collections have a dot.
-inline std::string NameOfEntries(uint32_t id) {
-  return "unique-" + std::to_string(id);
-}
 
 inline bool LacksEntries(const v1::Index& index) {
   return index.has_global() && index.global().stage() != v1::GlobalIndex::READY;
