@@ -62,6 +62,7 @@ import library_upgrades
 import links
 import long_pipelines
 import long_snapshots
+import long_sorts
 import mongo_monitoring
 import monitoring
 import new_volumes
@@ -160,6 +161,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "LateWritesNeverRunTwice": ended_records.late_writes_never_run_twice,
     "RetryRecordsDoNotGrowWithDocuments": ended_records.records_do_not_grow_with_documents,
     "ChangeOfManyLeavesNoRecords": ended_records.change_of_many_leaves_no_records,
+    "LongSortsGetPastTheirMoment": long_sorts.get_past_their_moment,
     "BatchesOutlastKills": batches.outlast_kills,
     "BatchesBeginAnewAfterAMoveByHand": batches.begin_anew_after_a_move_by_hand,
     "FoldsOutlastKills": folds.outlast_kills,

@@ -130,7 +130,7 @@ Task<absl::StatusOr<FoundBatch>> ServeCursor(Search& search, const v1::FindReque
 
 FoundPage PageOf(FoundBatch* batch, const Search& search, v1::DocumentFormat format) {
   return {batch->pages.empty() ? PackedStrings() : InFormat(format, std::move(batch->pages.back())),
-          batch->is_named ? "" : search.place().token};
+          batch->is_named || search.place().skip > 0 ? "" : search.place().token};
 }
 
 Task<absl::StatusOr<FoundBatch>> ServeStream(Search& search, v1::DocumentFormat format, FindStream& stream) {

@@ -73,10 +73,10 @@ Task<absl::StatusOr<WalkPage>> Search::Next(Room room) {
 }
 
 // A merge of old and new pages would pass over what was inserted before the place of the new ones. So a long sort moves from
-// one moment to the next as a whole.
+// one moment to the next as a whole. That ends its walk, which must have got further first.
 Task<> Search::KeepUpWithMoment() {
   if (is_sorted_whole_) co_return absl::OkStatus();
-  if (query_.is_sorted && moment_->state().is_over) moment_->Renew();
+  if (query_.is_sorted && has_advanced_ && moment_->state().is_over) moment_->Renew();
   if (moment_->state().changes == read_at_.changes) co_return absl::OkStatus();
   bool is_unchanged = false;
   if (left_of_walk_ == 0 && bytes_ahead() >= kLeastBytesToConfirm) {
@@ -205,6 +205,7 @@ absl::Status Search::BeginWalk(const Lookup& lookup, const Room& room) {
   left_of_walk_ = reads_part ? room.documents + 1 : 0;
   const int64_t limit = reads_part ? left_of_walk_ : place_.limit;
   count_ = 0;
+  has_advanced_ = false;
   // The shards may take turns.
   if (place_.skip > 0 && moment_ != nullptr && !context_.collection->unsharded) moment_->Choose();
   if (query_.is_sorted) {
@@ -240,9 +241,9 @@ absl::Status Search::BeginWalk(const Lookup& lookup, const Room& room) {
   return walk_by(kAggregate);
 }
 
-// A token does not say how many documents are still to be skipped, or what was counted before it.
+// In key order, a page does not say how many documents are still to be skipped, or what was counted before it.
 void Search::Pass(WalkPage* page) {
-  if (page->is_named || page->skips || query_.gives == Query::Gives::kCount) return;
+  if (page->is_named || (page->skips && !query_.is_sorted) || query_.gives == Query::Gives::kCount) return;
   is_sorted_whole_ = page->is_sorted_whole && left_of_walk_ == 0;
   const int64_t given = std::ssize(page->documents);
   if (left_of_walk_ > 0 && given > 0) {
@@ -253,7 +254,8 @@ void Search::Pass(WalkPage* page) {
   place_.token = query_.is_sorted
                      ? std::move(page->sorted_token)
                      : TokenInKeyOrder(context_.collection->id, page->rest, query_.keys.now_ms, page->began);
-  place_.skip = 0;
+  place_.skip = page->skip_after_token;
+  has_advanced_ = true;
   if (place_.limit > 0) place_.limit -= given;
 }
 

@@ -109,6 +109,7 @@ class Search {
   int64_t left_of_walk_ = 0;    // not 0: it ends after so many documents, although the search does not
   Moment::State read_at_;       // no answer in the walk is earlier
   int64_t count_ = 0;
+  bool has_advanced_ = false;  // the walk has changed the place
   bool is_sorted_whole_ = false;
   bool sorts_at_once_ = false;
   bool is_busy_ = false;

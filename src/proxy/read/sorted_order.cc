@@ -76,7 +76,7 @@ class SortedOrder final : public WalkOrder {
   bool has_followed_index_ = false;
   bool is_sorted_whole_ = false;
   Budget::Share memory_{context_.environment->pipeline_memory};
-  std::optional<v1::SortedPlace> last_;  // of the last document that was given
+  std::optional<v1::SortedPlace> last_;  // all matches up to here were given or skipped
 
   // Of a round. It asks for these parts in turn.
   std::vector<SortedPart*> round_;
@@ -107,7 +107,6 @@ absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take(const Room& room) {
                         });
   WalkPage page = Merge(room);
   is_sorted_whole_ = page.is_sorted_whole = is_sorted_whole_ || is_whole;
-  page.sorted_token = Token();
   return page;
 }
 
@@ -218,11 +217,11 @@ WalkPage SortedOrder::Merge(const Room& room) {
     if (page.is_full) break;
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
+    last = part.documents.first_place();
     if (skip_ > 0) {
       --skip_;
     } else {
       page.documents.Add(part.documents.first());
-      last = part.documents.first_place();
       page.is_last = limit_ > 0 && --limit_ == 0;
     }
     part.documents.Pop();
@@ -233,11 +232,15 @@ WalkPage SortedOrder::Merge(const Room& room) {
       std::ranges::push_heap(heap, later);
     }
   }
+  // The shards have searched without a match. A new walk must not do that again.
+  if (!last && !page.is_full) last = known;
   if (last) {
     v1::SortedPlace& place = last_.emplace();
     place.mutable_fields()->assign(last->fields);
     place.mutable_key()->mutable_shard_key()->assign(last->shard_key);
     place.mutable_key()->mutable_id()->assign(last->id);
+    page.sorted_token = Token();
+    page.skip_after_token = skip_;
   }
   // Memory of pages that are merged is free while the client takes its time.
   for (SortedPart& part : parts_) {
@@ -249,7 +252,6 @@ WalkPage SortedOrder::Merge(const Room& room) {
 }
 
 std::string SortedOrder::Token() const {
-  if (!last_ || skip_ > 0) return "";
   v1::ShardSortedRequest token;
   token.mutable_route()->set_collection_id(context_.collection->id.value());
   *token.mutable_order() = request_.order();

@@ -42,9 +42,10 @@ struct WalkPage {
   // In key order: where another walk would continue. nullopt: nothing is left.
   std::optional<WalkPiece> rest;
   uint64_t began = 0;  // as in SearchOptions
-  // The same in a sort order, as a serialized ShardSortedRequest: route.collection_id, order, after and now_ms. Empty: no
-  // document was given yet.
+  // The same in a sort order, as a serialized ShardSortedRequest: route.collection_id, order, after and now_ms. Empty: the
+  // walk has not got further.
   std::string sorted_token;
+  int64_t skip_after_token = 0;
   bool is_sorted_whole = false;  // the shards have sorted all matches, and the walk has them
   bool no_order = false;         // only for the first page of a sort: the caller must sort
 };
