@@ -282,6 +282,7 @@ TEST_F(EarlyWriteTest, NotBehindAFenceThatWasAppliedWhileItWaited) {
     held.done(wrote.get_future().get());
   });
   EXPECT_TRUE(first->answer.get().ok());
+  OnApplyThread([] {});  // the callback above uses the variables of this test until it ends
   const size_t proposals = log_.proposals();
   EXPECT_EQ(rpc::ReasonOf(second->answer.get()), v1::ErrorDetail::CHUNK_FENCED);
   EXPECT_EQ(log_.proposals(), proposals) << "asked again behind the latch";
