@@ -235,16 +235,15 @@ TEST_F(DriverTransactionsTest, RefusesASnapshotFromBeforeADropWhenTheShardsClock
 
 TEST_F(DriverTransactionsTest, AbortsWhenACollectionIsRenamedDuringTheFirstStatement) {
   Start({.shards = 1, .network = true});
-  Fill(1);
-  constexpr int64_t kFilterBytes = 100'000;
-  const int64_t before = cluster_->network().Passed("p1", "s1-a");
-  cluster_->network().Block("s1-a", "p1");
+  constexpr int64_t kAnswerBytes = 400'000;
+  Do(StrCat("{'insert': 'c', 'documents': [{'pad': '", std::string(kAnswerBytes, 'x'), "'}]}"));
+  const int64_t before = cluster_->network().Passed("s1-a", "p1");
+  cluster_->network().SetDirection("s1-a", "p1", {.bytes_per_second = kAnswerBytes / 4});
   auto reader = Begin();
-  std::jthread statement([&] {
-    EXPECT_EQ(reader.Try(StrCat("{'find': 'c', 'filter': {'pad': {'$ne': '", std::string(kFilterBytes, 'x'), "'}}}")),
-              kNoSnapshot);
-  });
-  EXPECT_TRUE(testing::Await([&] { return cluster_->network().Passed("p1", "s1-a") > before + kFilterBytes; }));
+  std::jthread statement([&] { EXPECT_EQ(reader.Try("{'find': 'c'}"), kNoSnapshot); });
+  // The shard must have read before the rename. Otherwise the statement rightly finds no collection.
+  EXPECT_TRUE(testing::Await([&] { return cluster_->network().Passed("s1-a", "p1") > before + kAnswerBytes / 16; }));
+  cluster_->network().Block("s1-a", "p1");
   EXPECT_EQ(cluster_->Terrane({"collection", "rename", "t.c", "t.d"}).exit, 0);
   // This makes sure that the proxy knows the new name.
   EXPECT_THAT(WireClient(Address()).Run("{'listCollections': 1, 'nameOnly': true}"), HasSubstr("'name': 'd'"));
