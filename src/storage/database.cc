@@ -488,7 +488,12 @@ absl::Status Database::Flush(bool wait, std::string_view context) const {
   options.wait = wait;
   options.allow_write_stall = true;  // otherwise a flush can wait for compactions
   std::vector<rocksdb::ColumnFamilyHandle*> all(handles_.begin(), handles_.end());
-  return Attempt([&] { return db_->Flush(options, all); }, context);
+  const auto flush = [&] {
+    const rocksdb::Status status = db_->Flush(options, all);
+    // RocksDB begins no further flush while it holds writes back for earlier ones. The caller will ask again.
+    return !wait && status.IsTryAgain() ? rocksdb::Status::OK() : status;
+  };
+  return Attempt(flush, context);
 }
 
 absl::Status Database::Flush(std::string_view context) const {

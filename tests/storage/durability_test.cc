@@ -1,5 +1,7 @@
 // Power cuts, failing disks, slow syncs.
+#include <atomic>
 #include <random>
+#include <thread>
 
 #include "support.h"
 
@@ -44,6 +46,24 @@ TEST_F(DurabilityTest, WhatIsMadeDurableSurvivesAPowerCut) {
   ASSERT_NO_FATAL_FAILURE(CutAndReopen(0));
   EXPECT_EQ(store_->AppliedPosition(), Position(1));
   EXPECT_EQ(Count(kCopy), 100);
+}
+
+TEST_F(DurabilityTest, FlushesThatPileUpAreNoFailure) {
+  const auto hangs = std::make_shared<std::atomic<bool>>(false);
+  faults_->SetOperationHook([hangs, own = std::this_thread::get_id()] {
+    if (std::this_thread::get_id() != own) hangs->wait(true);
+  });
+  ASSERT_NO_FATAL_FAILURE(Open());
+  *hangs = true;
+  constexpr int kMemtables = 4;  // then RocksDB stops the writes
+  for (int i = 0; i < kMemtables; ++i) {
+    Put(kCopy, i, i + 1, "v");
+    EXPECT_EQ(store_->MakeDurableSoon().value_or(Position(kMemtables)), Position(0));
+  }
+  EXPECT_EQ(store_->MakeDurableSoon().status(), absl::OkStatus());
+  *hangs = false;
+  hangs->notify_all();
+  EXPECT_EQ(store_->MakeDurable().value_or(Position(0)), Position(kMemtables));
 }
 
 TEST_F(DurabilityTest, TheDirectoriesOfANewStoreSurviveAPowerCut) {
