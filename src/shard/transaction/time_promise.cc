@@ -19,6 +19,9 @@ void TransactionPath::PromiseTime(uint64_t time, DoneCallback done) {
   if (!term.ok()) return done(term.status());
   if (time <= core_->applier->recent_changes().applied_time()) return done(absl::OkStatus());
   if (const absl::Status ahead = proposer.ReadTime(time).status(); !ahead.ok()) return done(ahead);
+  // Below that level, the log cannot reserve a time, and no snapshot depends on one.
+  if (absl::IsFailedPrecondition(proposer.CheckKnows(kTransactionsLevel, "reserved times")))
+    return done(absl::OkStatus());
   // An election waits for the end of the lease, and a transfer carries the time that the clock has now.
   const std::chrono::nanoseconds lease = proposer.log()->LeaseLeft();
   const std::chrono::nanoseconds ahead = WallOfHybrid(time) - proposer.Present();

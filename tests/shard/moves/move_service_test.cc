@@ -71,9 +71,6 @@ TEST_F(MoveServiceTest, PassesOnTheTimeOfTheLastRead) {
   ASSERT_TRUE(server.ok()) << server.status();
   rpc::ChannelPool pool;
   const auto moves = v1::ShardMove::NewStub(pool.Get((*server)->address()));
-  v1::ShardEntry raise;
-  raise.mutable_raise_level()->set_level(kFeatureLevel);
-  Propose(raise);
   const auto complete = [&](uint64_t after_time) -> absl::StatusOr<uint64_t> {
     v1::CompleteStep step;
     step.set_after_time(after_time);
@@ -82,6 +79,11 @@ TEST_F(MoveServiceTest, PassesOnTheTimeOfTheLastRead) {
     TERRANE_RETURN_IF_ERROR(rpc::FromGrpc(moves->Complete(&context, step, &answer)));
     return answer.time();
   };
+  host_->proposer().SetClusterLevel(kTransactionsLevel - 1);
+  EXPECT_EQ(complete(host_->proposer().NextTime()).status(), absl::OkStatus()) << "the log cannot reserve times yet";
+  v1::ShardEntry raise;
+  raise.mutable_raise_level()->set_level(kFeatureLevel);
+  Propose(raise);
   const uint64_t read = HybridSpan(host_->proposer().Present() + HybridClock::kMaxAhead);
   ASSERT_EQ(complete(read).status(), absl::OkStatus());
   EXPECT_GT(complete(0).value(), read);
