@@ -27,6 +27,7 @@ class SpillSpace;
 
 namespace terrane::proxy {
 
+class MatchQueues;
 class PlanCollector;
 class Transactions;
 
@@ -48,6 +49,7 @@ struct StatementEnvironment {
   AdminHook administer = nullptr;      // for pipelines that write; null: they are refused
   Transactions* transactions = nullptr;
   HybridClock* hybrid = nullptr;  // null: hybrid time never runs ahead
+  MatchQueues* match_queues = nullptr;
 };
 
 // Belongs to one request.

@@ -30,6 +30,7 @@ namespace terrane::shard {
 class Pacer;
 class TransactionPath;
 class TransactionStatement;
+class WriteAttempts;
 class WriteBrake;
 
 // What this replica has served since it started; for statistics.
@@ -51,6 +52,7 @@ struct Core {
   Latches* latches = nullptr;
   EarlyWrites* early_writes = nullptr;
   OpenSessions* sessions = nullptr;
+  WriteAttempts* attempts = nullptr;
   Executor* executor = nullptr;            // runs requests
   CallCounter* writes_on_loops = nullptr;  // those that the log has answered, until their loop has continued them
   Timer* timer = nullptr;

@@ -36,6 +36,11 @@ foreach(mistake TRUSTS_LOCKS DECIDES_EARLY ONE_RESOLVE READS_BETWEEN FENCES_BETW
 endforeach()
 model_test(PiecesFind_NO_LEASE pieces endless M_NO_LEASE)
 
+model_test(AttemptsAreSafe attempts safe)
+foreach(mistake TRUSTS_NEW_LEADER IGNORES_OTHERS NO_TICKET NAME_IS_TICKET OVERLOOKS_WRITE)
+  model_test(AttemptsFind_${mistake} attempts unsafe M_${mistake})
+endforeach()
+
 model_test(FoldIsSafe fold safe)
 foreach(mistake EARLY LONE_ABORT LONE_DROP)
   model_test(FoldFinds_${mistake} fold unsafe M_${mistake})

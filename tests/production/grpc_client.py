@@ -32,6 +32,7 @@ class GrpcClient:
         self._channel = grpc.secure_channel(address, credentials, options) if secured else grpc.insecure_channel(address, options)
         site.ends.callback(self._channel.close)
         self.metadata: list[tuple[str, str]] = []
+        self.timeout: float | None = 60
         self.trailers: dict[str, str] = {}  # of the last call
 
     def call(self, name: str, request: dict[str, Any]) -> list[Any]:
@@ -41,7 +42,7 @@ class GrpcClient:
         # Every kind of call looks like a stream of requests and answers on the wire.
         stream = self._channel.stream_stream(f"/terrane.v1.{name}", lambda one: one.SerializeToString(),
                                              self._type(method.output_type).FromString)  # type: ignore[no-untyped-call]
-        running = stream(iter([message]), timeout=60, metadata=self.metadata)
+        running = stream(iter([message]), timeout=self.timeout, metadata=self.metadata)
         answers = list(running)
         self.trailers = dict(running.trailing_metadata())
         return answers

@@ -71,15 +71,17 @@ def repeated_writes_choose_one_document(site: Site) -> None:
         return reply.get("value", reply.get("n"))
 
     with ThreadPoolExecutor() as pool:
-        for number in range(1, 41):
+        for number in range(2, 42):  # the insert has used the number 1 of this session
             # With opposite orders, the two attempts are sure to choose two documents.
             writes = [{"findAndModify": "t", "query": {"n": 0}, "sort": {"k": way}, "update": {"$inc": {"n": 1}}} for way in (1, -1)]
             first, second = pool.map(send, (0, 1), (number, number), writes)
             assert first == second
     assert shop.t.count_documents({"n": 1}) == 40
-    assert send(0, 50, update("t", {"n": 7}, {"$inc": {"n": 1}})) == 0
+    assert send(0, 50, update("t", {"n": {"$gte": 7}}, {"$inc": {"n": 1}})) == 0
     shop.t.insert_one({"n": 7})
-    assert send(1, 50, update("t", {"n": 7}, {"$inc": {"n": 1}})) == 0
+    # As in MongoDB, a statement that has changed nothing runs again, but takes effect only once.
+    assert [send(proxy, 50, update("t", {"n": {"$gte": 7}}, {"$inc": {"n": 1}})) for proxy in (1, 0)] == [1, 1]
+    assert shop.t.count_documents({"n": 8}) == 1
     # The second filter names the new key.
     for number, key, write in ((60, "_id", {"delete": "t", "deletes": [{"q": {"n": 0}, "limit": 1}]}),
                                (61, "j", update("t", {"j": 0, "n": 0}, {"$inc": {"n": 1}}))):

@@ -10,7 +10,8 @@ def get_past_their_moment(site: Site) -> None:
     cluster = Cluster(site, "--shards", "2", secured=False)
     client = cluster.mongo()
     client.admin.command("shardCollection", "app.hashed", key={"_id": "hashed"})
-    for collection in client.app.plain, client.app.hashed:
+    cluster.run("collection", "create", "app.ranged", "--shard-key", '{"n": 1}', "--split-at", '{"n": 600}', "--split-at", '{"n": 1900}')
+    for collection in client.app.plain, client.app.hashed, client.app.ranged:
         collection.create_index("n")
         collection.insert_many({"n": n} for n in range(DOCUMENTS))
         rare = {"$expr": {"$cond": [SLOW, {"$in": ["$n", [3, DOCUMENTS - 2]]}, False]}}

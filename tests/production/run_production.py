@@ -55,6 +55,7 @@ import imported_files
 import index_plans
 import installations
 import keyless
+import keyless_writes
 import large_documents
 import large_results
 import large_transactions
@@ -101,6 +102,8 @@ import serve
 import server_timestamps
 import shard_keys
 import split_events
+import spread_sorts
+import spread_transactions
 import spreading
 import stand_in
 import steps
@@ -122,6 +125,7 @@ import waiting_streams
 import wire_compression
 import write_events
 import writes
+import zoned_entries
 from site_of_test import Site
 
 TESTS: dict[str, Callable[[Site], None]] = {
@@ -299,6 +303,16 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TimeSeriesAnswerDriversAndExpire": time_series.answer_drivers_and_expire,
     "TimeSeriesHoldWhereverTheDataGoes": time_series.hold_wherever_the_data_goes,
     "GlobalIndexesHoldWhereverTheDataGoes": global_indexes.hold_wherever_the_data_goes,
+    "WritesWithoutTheKeyArePlainWrites": keyless_writes.are_plain_writes,
+    "WritesPassASplitThatTheirProxyDoesNotKnow": keyless_writes.pass_a_split_that_their_proxy_does_not_know,
+    "TwoAttemptsChangeOneDocument": keyless_writes.two_attempts_change_one_document,
+    "GrpcRetriesChangeOneDocument": keyless_writes.grpc_retries_change_one_document,
+    "BulksByValueAnswerAsUnsharded": keyless_writes.bulks_by_value_answer_as_unsharded,
+    "BulksByValueNeedFewSyncs": keyless_writes.bulks_by_value_need_few_syncs,
+    "SpreadSortsAskOnlyWhatTheyNeed": spread_sorts.ask_only_what_they_need,
+    "SpreadSortsAnswerAsUnsharded": spread_sorts.answer_as_unsharded,
+    "TransactionsOutlastASpread": spread_transactions.outlast_a_spread,
+    "GlobalEntriesStayInTheZones": zoned_entries.stay_in_the_zones,
     "GlobalIndexesNameDuplicatesAndGetRepaired": global_indexes.name_duplicates_and_get_repaired,
     "RefusesAnIdTwiceOnAShard": global_indexes.refuse_an_id_twice_on_a_shard,
     "SpreadKeepsItsPromises": global_indexes.spread_keeps_its_promises,

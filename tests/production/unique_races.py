@@ -2,6 +2,7 @@
 
 TERRANE_LONG=1: for 10,000 values, on three replicas.
 """
+import base64
 import concurrent.futures
 import contextlib
 import functools
@@ -17,7 +18,9 @@ from collections.abc import Callable, Iterator
 from random import Random
 from typing import Any
 
+import bson
 import pymongo
+from grpc_client import GrpcClient
 from pymongo.errors import DuplicateKeyError, PyMongoError
 from site_of_test import SOURCE, Cluster, Site, wait_until
 
@@ -264,12 +267,17 @@ def let_an_insert_wait_for_a_long_transaction(site: Site) -> None:
     cluster.run("collection", "create", USERS, "--shard-key", '{"_id": "hashed"}', "--chunks", "3")
     users, waiting = cluster.mongo().shop.users, cluster.mongo(proxy="p2", retryWrites=False).shop.users
     users.create_index("mail", unique=True)
+    by_grpc = GrpcClient(site, cluster.proxy, secured=False)
+    by_grpc.timeout = None
     with concurrent.futures.ThreadPoolExecutor() as pool, users.database.client.start_session() as session:
         session.start_transaction()
         users.insert_one(fields_of(0), session=session)
         writes = [pool.submit(waiting.insert_one, fields_of(0)), pool.submit(waiting.insert_many, [fields_of(n) for n in (1, 0, 2)])]
-        assert not (ended := concurrent.futures.wait(writes, timeout=3).done), ended.pop().exception()
+        of_grpc = pool.submit(by_grpc.call, "Documents/Insert",
+                              {"collection": USERS, "documents": [base64.b64encode(bson.encode(fields_of(0))).decode()]})
+        assert not (ended := concurrent.futures.wait([*writes, of_grpc], timeout=3).done), ended.pop().exception()
         session.commit_transaction()
+        assert "unique index" in str(of_grpc.exception() or of_grpc.result())
         assert all("E11000" in str(write.exception()) for write in writes), [write.exception() for write in writes]
     assert sorted(users.distinct("number")) == [0, 1]
 

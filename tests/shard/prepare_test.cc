@@ -70,6 +70,7 @@ class PrepareTest : public IndexesTest {
     v1::ShardPrepareRequest request;
     *request.mutable_route() = RouteTo();
     request.set_time(snapshot != 0 ? snapshot : Now());
+    request.set_lacks_tickets(lacks_tickets_);
     *request.mutable_entry()->mutable_attempt() = Id('p', attempt);
     *request.mutable_entry()->mutable_transaction() = Id('t', attempt);
     request.mutable_entry()->set_patience_ms(2000);
@@ -147,7 +148,16 @@ class PrepareTest : public IndexesTest {
     }
     return ids;
   }
+
+  bool lacks_tickets_ = false;
 };
+
+TEST_F(PrepareTest, RefusesAnAttemptFromBeforeTheTickets) {
+  lacks_tickets_ = true;
+  EXPECT_EQ(rpc::ReasonOf(Prepare(1).status()), Reason::WRITE_CONFLICT);
+  lacks_tickets_ = false;
+  EXPECT_EQ(Prepare(2).status(), absl::OkStatus());
+}
 
 TEST_F(PrepareTest, NobodyMissesAnOrderedInsertThatMayBeCommitted) {
   EXPECT_EQ(rpc::ReasonOf(Prepare(1, R"({"_id": 1, "k": "a"})", 0, /*batch=*/7).status()), Reason::WRITE_CONFLICT);

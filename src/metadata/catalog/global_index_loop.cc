@@ -41,6 +41,27 @@ bool IsReadyCollection(const Node& node, uint32_t id) {
   });
 }
 
+// For chunks of equal width. Each zone gets the same number of them. None: no shard of some zone is usable.
+std::vector<std::string> ShardsInZones(const State& state, const std::vector<v1::Zone>& zones,
+                                       const std::vector<std::string>& usable) {
+  if (zones.empty()) return usable;
+  std::vector<std::vector<std::string>> pools;
+  size_t most = 0;
+  for (const v1::Zone& zone : zones) {
+    std::ranges::copy_if(usable, std::back_inserter(pools.emplace_back()), [&](const std::string& name) {
+      const auto shard = state.shards().find(name);
+      return shard != state.shards().end() && std::ranges::contains(shard->second.tags(), zone.name());
+    });
+    if (pools.back().empty()) return {};
+    most = std::max(most, pools.back().size());
+  }
+  std::vector<std::string> shards;
+  for (const std::vector<std::string>& pool : pools) {
+    for (size_t i = 0; i < most; ++i) shards.push_back(pool[i % pool.size()]);
+  }
+  return shards;
+}
+
 }  // namespace
 
 EntryPasses::Progress AskForPass(Node& node, const v1::Collection& collection, const v1::Index& index,
@@ -148,8 +169,12 @@ absl::Status GlobalIndexLoop::Create(const v1::Collection& collection, const v1:
     // After that, it begins again with the shards that answer.
     if (!HasWaited("creation", entries, kPatienceWithShards)) return absl::OkStatus();
   }
-  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> shards,
+  TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> usable,
                            ShardsForChunks(node_, node_.clock()->Now() + kTimeForGlobalStep));
+  std::vector<std::string> shards =
+      node_.Read([&](const State& state) { return ShardsInZones(state, ZonesOfEntries(collection), usable); });
+  // As for the documents, the balancer repairs that when the zone has a shard again.
+  if (shards.empty()) shards = usable;
   v1::MetadataCommand::AdvanceGlobalIndex create;
   create.mutable_shards()->Add(shards.begin(), shards.end());
   return Advance(collection, index, v1::GlobalIndex::CREATING, std::move(create));

@@ -181,7 +181,11 @@ class Surveyor::Reader {
         if (entries == all.end() || entries->id() != index.global().entries()) continue;
         survey_.titles[entries->id()] =
             StrCat("the unique index ", index.name(), " of ", owner.name(), " (", entries->name(), ")");
-        if (owner.balancing().off()) snapshot_.collections[static_cast<size_t>(entries - all.begin())].off = true;
+        balancer::Collection& hidden = snapshot_.collections[static_cast<size_t>(entries - all.begin())];
+        hidden.off = hidden.off || owner.balancing().off();
+        hidden.zones.clear();
+        for (const v1::Zone& zone : ZonesOfEntries(owner))
+          hidden.zones.push_back({migration::FromProto(zone.range()), zone.name()});
       }
     }
   }

@@ -1,7 +1,10 @@
 #include "metadata/state/global_indexes.h"
 
 #include <algorithm>
+#include <set>
 
+#include "document/key_encoding.h"
+#include "document/shard_key.h"
 #include "document/value.h"
 #include "metadata/state/resharding.h"
 
@@ -44,6 +47,36 @@ bool ContainsShardKey(const v1::Index& index, const std::string& shard_key) {
   for (const document::Field& field : document::Fields(shard_key))
     contains = contains && document::FindDirect(index.key(), field.name).value_or(document::ValueView()).IsNumber();
   return contains;
+}
+
+std::vector<v1::Zone> ZonesOfEntries(const v1::Collection& collection) {
+  const auto pattern = document::ShardKeyPattern::Parse(collection.shard_key());
+  if (!pattern.ok() || collection.zones().empty()) return {};
+  // Drivers name the ends of the keys by MinKey and MaxKey.
+  const std::string least = pattern->hashed() ? "" : document::EncodeKey(document::Value::MinKey());
+  const std::string greatest = pattern->hashed() ? "" : document::EncodeKey(document::Value::MaxKey());
+  std::set<std::string> names;
+  const v1::KeyRange* last = nullptr;
+  for (const v1::Zone& zone : collection.zones()) {
+    const std::string& min = zone.range().min();
+    if (last != nullptr ? min != last->max() : !min.empty() && (least.empty() || !min.starts_with(least))) return {};
+    names.insert(zone.name());
+    last = &zone.range();
+  }
+  if (!last->unbounded() && (greatest.empty() ? last->max() < document::kAfterAllHashes : last->max() < greatest))
+    return {};
+  const std::vector<std::string> borders =
+      document::ShardKeyPattern().InitialSplitPoints(static_cast<int>(names.size()));
+  std::vector<v1::Zone> zones;
+  for (const std::string& name : names) {
+    const size_t number = zones.size();
+    v1::Zone& zone = zones.emplace_back();
+    zone.set_name(name);
+    if (number > 0) zone.mutable_range()->set_min(borders[number - 1]);
+    number < borders.size() ? zone.mutable_range()->set_max(borders[number])
+                            : zone.mutable_range()->set_unbounded(true);
+  }
+  return zones;
 }
 
 bool FitGlobalIndexes(v1::Collection* collection, bool has_one_chunk) {

@@ -168,14 +168,6 @@ class HolderSearch {
   std::map<std::string, Numbers> by_id_;
 };
 
-// An older snapshot lacks entries.
-bool IsBeforeIndex(const StatementContext& context, const OpenGlobalIndex& index) {
-  const std::shared_ptr<InTransaction> statement =
-      context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
-  const uint64_t time = statement != nullptr ? statement->transaction->time() : 0;
-  return time != 0 && WallOfHybrid(time).count() <= index.definition.global().ready_ms();
-}
-
 // The snapshot of a transaction that has taken a value over may still have the document that had it before.
 bool HasTakenOver(const StatementContext& context, const routing::GlobalEntry& entry, const WriteSet::Key& key) {
   const std::shared_ptr<InTransaction> statement =
@@ -201,6 +193,13 @@ Task<absl::StatusOr<std::shared_ptr<const OpenGlobalIndex>>> OpenGlobal(Statemen
     TERRANE_CO_RETURN_IF_ERROR(
         co_await Callback([&](auto then) { environment.calls->refresher->Refresh(context->NextDeadline(), then); }));
   }
+}
+
+bool IsBeforeIndex(const StatementContext& context, const OpenGlobalIndex& index) {
+  const std::shared_ptr<InTransaction> statement =
+      context.caller != nullptr ? InTransaction::Of(*context.caller) : nullptr;
+  const uint64_t time = statement != nullptr ? statement->transaction->time() : 0;
+  return time != 0 && WallOfHybrid(time).count() <= index.definition.global().ready_ms();
 }
 
 void Lookup::Narrow(FilterPlan* plan) const {
@@ -244,19 +243,21 @@ Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const Named
 }
 
 Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(const StatementContext& context,
-                                                                              std::span<const WantedEntry> wanted) {
+                                                                              const OpenGlobalIndex& index,
+                                                                              std::span<const std::string_view> names,
+                                                                              Held held) {
   std::map<std::string, routing::GlobalEntry> found;
-  if (wanted.empty()) co_return found;
+  if (names.empty()) co_return found;
   OpenCollection entries;
-  entries.id = wanted[0].index->entries();
-  document::ArrayBuilder names;
-  for (const WantedEntry& one : wanted) names.Add(document::Value::Binary(one.entry.name));
+  entries.id = index.entries();
+  document::ArrayBuilder ids;
+  for (const std::string_view name : names) ids.Add(document::Value::Binary(name));
   const TakeMatch take = [&found](std::string_view stored) -> absl::Status {
     TERRANE_ASSIGN_OR_RETURN(const routing::GlobalEntry entry, routing::GlobalEntry::Parse(stored));
     found.emplace(entry.name, entry);
     return absl::OkStatus();
   };
-  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, entries, names, Held::kNow, take));
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, entries, ids, held, take));
   co_return found;
 }
 
@@ -302,6 +303,27 @@ Task<absl::StatusOr<bool>> BringsValueAlong(const StatementContext& context, con
   };
   TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, *context.collection, ids, Held::kNow, take));
   co_return found;
+}
+
+Task<absl::StatusOr<std::vector<WantedEntry>>> NewValues(const StatementContext& context,
+                                                         std::span<const WantedEntry> wanted) {
+  std::map<DocumentKey, std::vector<WantedEntry>> by_place;
+  for (const WantedEntry& one : wanted) by_place[{one.entry.shard_key, one.entry.id}].push_back(one);
+  document::ArrayBuilder ids;
+  for (const auto& one : by_place) {
+    std::string_view encoded = one.first.second;
+    TERRANE_CO_ASSIGN_OR_RETURN(const document::Value id, document::DecodeKey(&encoded));
+    ids.Add(id);
+  }
+  const TakeMatch take = [&](std::string_view stored) -> absl::Status {
+    TERRANE_ASSIGN_OR_RETURN(const DocumentKey place, PlaceOfMatch(*context.collection, stored));
+    std::erase_if(by_place[place], [stored](const WantedEntry& one) { return HasWantedValue(one, stored); });
+    return absl::OkStatus();
+  };
+  TERRANE_CO_RETURN_IF_ERROR(co_await ReadByIds(context, *context.collection, ids, Held::kInSnapshot, take));
+  std::vector<WantedEntry> taken;
+  for (auto& one : by_place) std::ranges::move(one.second, std::back_inserter(taken));
+  co_return taken;
 }
 
 v1::WriteStatement StatementFor(const routing::GlobalEntry& entry) {

@@ -30,12 +30,16 @@ std::optional<NamedValue> ValueToLookUp(const StatementContext& context, const F
 Task<absl::StatusOr<Lookup>> LookUp(const StatementContext& context, const NamedValue& value,
                                     const v1::ReadOptions& read, std::shared_ptr<Moment> moment = nullptr);
 
-// The entries of these values as they are now, by name.
-Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(const StatementContext& context,
-                                                                              std::span<const WantedEntry> wanted);
-
 // Which documents a search for holders reads. The changes of the statement's transaction count in both cases.
 enum class Held { kNow, kInSnapshot };
+
+// The entries with these names, by name.
+Task<absl::StatusOr<std::map<std::string, routing::GlobalEntry>>> ReadEntries(const StatementContext& context,
+                                                                              const OpenGlobalIndex& index,
+                                                                              std::span<const std::string_view> names,
+                                                                              Held held = Held::kNow);
+// Whether the snapshot of the statement's transaction lacks entries.
+bool IsBeforeIndex(const StatementContext& context, const OpenGlobalIndex& index);
 
 // For each entry, the shard key of its document if that has the value; otherwise empty.
 Task<absl::StatusOr<std::vector<std::string>>> FindHolders(const StatementContext& context,
@@ -47,6 +51,9 @@ Task<absl::StatusOr<std::vector<std::string>>> FindHolders(const StatementContex
 Task<absl::StatusOr<bool>> HasOtherHolder(const StatementContext& context, const WantedEntry& wanted, Held held);
 // Whether the wanted document has the value under a former shard key, which the statement's transaction has changed.
 Task<absl::StatusOr<bool>> BringsValueAlong(const StatementContext& context, const WantedEntry& wanted);
+// Those of the values that their stored documents lack in the snapshot. The context's call must not see the transaction's changes.
+Task<absl::StatusOr<std::vector<WantedEntry>>> NewValues(const StatementContext& context,
+                                                         std::span<const WantedEntry> wanted);
 
 // A statement about an entry, without filter and update.
 v1::WriteStatement StatementFor(const routing::GlobalEntry& entry);

@@ -123,7 +123,10 @@ class EntryRun {
   }
 
   Task<> Fill(std::span<const WantedEntry> wanted, v1::EntryReport* found) {
-    TERRANE_CO_ASSIGN_OR_RETURN(const auto stored, co_await ReadEntries(context_, wanted));
+    if (wanted.empty()) co_return absl::OkStatus();
+    std::vector<std::string_view> names;
+    for (const WantedEntry& one : wanted) names.push_back(one.entry.name);
+    TERRANE_CO_ASSIGN_OR_RETURN(const auto stored, co_await ReadEntries(context_, *wanted[0].index, names));
     std::vector<WantedEntry> absent;
     std::vector<WantedEntry> doubtful;
     std::map<std::string_view, std::string_view> ids;  // of the first document with each value

@@ -1,9 +1,11 @@
 #include "proxy/read/sorted_order.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "common/base/status.h"
 #include "proxy/read/plan_collector.h"
+#include "proxy/read/sort_by_key.h"
 #include "proxy/read/sorted_parts.h"
 
 namespace terrane::proxy {
@@ -12,9 +14,27 @@ namespace {
 constexpr int64_t kSortedAnswerBytes = 1 << 20;
 constexpr int64_t kBytesAhead = 16 << 20;  // of all parts together
 constexpr int64_t kLeastPageBytes = 64 << 10;
+// For fewer, a second round costs more than their documents.
+constexpr int64_t kLeastSkipByPlaces = 64;
 
 bool IsMissing(const SortedPart& part) {
-  return part.documents.empty() && !part.done;
+  return part.documents.empty() && !part.done && !part.waits;
+}
+
+std::optional<SortByKey> SortByKeyOf(const OpenCollection& collection, const v1::ShardSortedRequest& request,
+                                     const std::vector<KeyRange>& ranges) {
+  if (collection.unsharded || request.sort().empty() || !document::Collation::OfFilter(request.filter()).is_simple())
+    return std::nullopt;
+  const absl::StatusOr<document::SortOrder> sort = document::SortOrder::Parse(request.sort());
+  return sort.ok() ? SortByKey::Of(collection.pattern, *sort, ranges) : std::nullopt;
+}
+
+std::vector<KeyRange> Within(const KeyRange& keys, const std::vector<KeyRange>& ranges) {
+  std::vector<KeyRange> within;
+  for (const KeyRange& range : ranges) {
+    if (range.Overlaps(keys)) within.push_back(range.Intersect(keys));
+  }
+  return within;
 }
 
 // A shard that has sorted sends all its matches at once, however small a page is.
@@ -38,10 +58,13 @@ class SortedOrder final : public WalkOrder {
         request_(std::move(request)),
         skip_(request_.skip()),
         limit_(request_.limit() > INT64_MAX - skip_ ? 0 : request_.limit()),  // no collection has so many documents
-        parts_(SortedPartsOf(*Map(), context_.collection->id, ranges)) {
+        by_key_(SortByKeyOf(*context_.collection, request_, ranges)) {
     request_.set_packs(true);
     if (request_.has_after()) last_ = request_.after();
+    parts_ = SortedPartsOf(*Map(), context_.collection->id,
+                           by_key_ && last_ ? Within(by_key_->From(last_->key().shard_key()), ranges) : ranges);
     for (SortedPart& part : parts_) part.after = last_;
+    if (by_key_) LetLaterPartsWait();
   }
 
   absl::StatusOr<std::optional<WalkPage>> Take(const Room& room) override;
@@ -54,6 +77,14 @@ class SortedOrder final : public WalkOrder {
 
  private:
   bool HasEnough(const SortedPart& part) const { return limit_ > 0 && std::ssize(part.documents) >= skip_ + limit_; }
+  void LetLaterPartsWait();
+  void EndWaiting();
+  int64_t PlacesToAsk(const SortedPart& part) const;
+  bool NeedsWaitingParts(const SortedPlaceView& place) const {
+    return !next_keys_.empty() && !by_key_->Precedes(place.shard_key, next_keys_);
+  }
+  void EndSkip();
+  void Reach(const SortedPlaceView& place, WalkPage* page);
   void BeginRound();
   void Ask(Walk& walk, SortedPart* part);
   absl::Status Answered(Walk* walk, SortedPart* part, CallEnd how, const absl::Status& status,
@@ -69,7 +100,9 @@ class SortedOrder final : public WalkOrder {
   v1::ShardSortedRequest request_;  // gets the order once all shards have agreed
   int64_t skip_;                    // this one and the next: what is left
   int64_t limit_;
+  const std::optional<SortByKey> by_key_;
   std::vector<SortedPart> parts_;
+  std::vector<KeyRange> next_keys_;  // of the first part that waits; empty: none does
   // Of any shard:
   bool has_sorted_ = false;
   bool has_sorted_many_ = false;  // not only fewer than the limit
@@ -110,11 +143,46 @@ absl::StatusOr<std::optional<WalkPage>> SortedOrder::Take(const Room& room) {
   return page;
 }
 
+// Mostly the part with the first chunk has all that the caller wants.
+void SortedOrder::LetLaterPartsWait() {
+  if (parts_.size() < 2) return;
+  std::ranges::sort(parts_, std::bind_front(&SortByKey::BeginsEarlier, &*by_key_), &SortedPart::keys);
+  for (SortedPart& part : parts_ | std::views::drop(1)) part.waits = true;
+  next_keys_ = parts_[1].keys;
+}
+
+// For all parts at once. Otherwise a filter with few matches would ask the shards one after the other.
+void SortedOrder::EndWaiting() {
+  next_keys_.clear();
+  for (SortedPart& part : parts_) {
+    if (std::exchange(part.waits, false)) part.after = last_;
+  }
+}
+
 // With each part that needs its next page soon.
 void SortedOrder::BeginRound() {
   asked_ = answered_ = 0;
   for (SortedPart& part : parts_) {
-    if (!part.done && !HasEnough(part) && part.documents.size() <= part.last_page / 2) round_.push_back(&part);
+    const size_t little = part.has_only_places ? 0 : part.last_page / 2;
+    if (!part.done && !part.waits && !HasEnough(part) && part.documents.size() <= little) round_.push_back(&part);
+  }
+}
+
+// As ShardSortedRequest.only_places. At first, each part is expected to have an equal share of what is skipped.
+int64_t SortedOrder::PlacesToAsk(const SortedPart& part) const {
+  if (parts_.size() == 1 || skip_ < kLeastSkipByPlaces || !part.documents.empty()) return 0;
+  if (by_key_ || part.last_page > 0) return skip_;
+  const int64_t share = skip_ / std::ssize(parts_);
+  return share + share / 4 + kLeastSkipByPlaces / 4;
+}
+
+// The parts that have sent places beyond the skipped ones must send those documents.
+void SortedOrder::EndSkip() {
+  for (SortedPart& part : parts_) {
+    if (!std::exchange(part.has_only_places, false) || part.documents.empty()) continue;
+    part.documents = {};
+    part.after = last_;
+    part.done = false;
   }
 }
 
@@ -133,6 +201,7 @@ void SortedOrder::Ask(Walk& walk, SortedPart* part) {
   v1::ShardSortedRequest& request = call.request = request_;
   if (part->after) *request.mutable_after() = *part->after;
   request.set_skip(parts_.size() == 1 && part->documents.empty() ? skip_ : 0);
+  request.set_only_places(PlacesToAsk(*part));
   request.set_limit(limit_ > 0 ? skip_ + limit_ : 0);
   request.set_page_bytes(std::clamp<int64_t>(kBytesAhead / std::ssize(parts_), kLeastPageBytes, kSortedAnswerBytes));
   call.fits = [this, part, &request](const routing::ChunkRoute& route) {
@@ -166,6 +235,7 @@ absl::Status SortedOrder::Answered(Walk* walk, SortedPart* part, CallEnd how, co
   has_followed_index_ = has_followed_index_ || (!page.work().sorts() && !page.packed().empty());
   if (page.skipped() > 0) skip_ -= std::min(skip_, page.skipped());  // it is the only part
   part->done = page.done();
+  part->has_only_places = page.only_places();
   part->last_page = static_cast<size_t>(page.documents_size()) + static_cast<size_t>(page.place_ends_size()) / 3;
   if (page.has_reached()) part->after = std::move(*page.mutable_reached());
   if (!request_.has_order()) {
@@ -192,6 +262,15 @@ bool SortedOrder::Divide() {
   return true;
 }
 
+void SortedOrder::Reach(const SortedPlaceView& place, WalkPage* page) {
+  v1::SortedPlace& last = last_.emplace();
+  last.mutable_fields()->assign(place.fields);
+  last.mutable_key()->mutable_shard_key()->assign(place.shard_key);
+  last.mutable_key()->mutable_id()->assign(place.id);
+  page->sorted_token = Token();
+  page->skip_after_token = skip_;
+}
+
 // Takes the next documents, as far as they are known.
 WalkPage SortedOrder::Merge(const Room& room) {
   WalkPage page{.skips = skip_ > 0};
@@ -210,14 +289,18 @@ WalkPage SortedOrder::Merge(const Room& room) {
   };
   std::ranges::make_heap(heap, later);
   std::optional<SortedPlaceView> last;
+  bool needs_waiting_parts = false;
   while (!page.is_last && !heap.empty() && page.documents.bytes() < size_t{kSortedAnswerBytes}) {
     if (known && ComesBefore(*known, heap.front()->documents.first_place(), request_.order().descending_keys())) break;
+    needs_waiting_parts = NeedsWaitingParts(heap.front()->documents.first_place());
+    if (needs_waiting_parts) break;
     page.is_full =
         skip_ == 0 && !room.Has(page.documents.size(), page.documents.bytes(), heap.front()->documents.first().size());
     if (page.is_full) break;
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
     last = part.documents.first_place();
+    const bool ends_skip = skip_ == 1;
     if (skip_ > 0) {
       --skip_;
     } else {
@@ -225,6 +308,11 @@ WalkPage SortedOrder::Merge(const Room& room) {
       page.is_last = limit_ > 0 && --limit_ == 0;
     }
     part.documents.Pop();
+    if (ends_skip && std::ranges::any_of(parts_, &SortedPart::has_only_places)) {
+      Reach(*last, &page);
+      EndSkip();
+      return page;
+    }
     if (IsMissing(part)) break;
     if (part.documents.empty()) {
       heap.pop_back();
@@ -233,20 +321,18 @@ WalkPage SortedOrder::Merge(const Room& room) {
     }
   }
   // The shards have searched without a match. A new walk must not do that again.
-  if (!last && !page.is_full) last = known;
-  if (last) {
-    v1::SortedPlace& place = last_.emplace();
-    place.mutable_fields()->assign(last->fields);
-    place.mutable_key()->mutable_shard_key()->assign(last->shard_key);
-    place.mutable_key()->mutable_id()->assign(last->id);
-    page.sorted_token = Token();
-    page.skip_after_token = skip_;
+  if (!last && !page.is_full && known) {
+    needs_waiting_parts = needs_waiting_parts || NeedsWaitingParts(*known);
+    if (!needs_waiting_parts) last = known;
   }
+  if (last) Reach(*last, &page);
   // Memory of pages that are merged is free while the client takes its time.
   for (SortedPart& part : parts_) {
     if (part.documents.empty()) part.documents = {};
   }
-  page.is_last = page.is_last || (heap.empty() && !known);
+  const bool has_no_more = heap.empty() && !known;
+  page.is_last = page.is_last || (has_no_more && next_keys_.empty());
+  if (!page.is_last && (has_no_more || needs_waiting_parts)) EndWaiting();
   page.skips = skip_ > 0;
   return page;
 }

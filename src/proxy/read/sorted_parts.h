@@ -20,6 +20,8 @@ struct SortedPart {
   std::vector<KeyRange> keys;
   std::optional<v1::SortedPlace> after;  // everything up to here was read
   bool done = false;                     // nothing is left to read
+  bool waits = false;                    // it is not asked yet, because a sort by the key has not come to its keys
+  bool has_only_places = false;          // its documents are empty, and can only be skipped
   PlacedDocuments documents;             // read but not sent, in order
   size_t last_page = 0;                  // how many documents the last page had
   // The last request must be sent again: to the new owners of the chunks, or without the refused ones.

@@ -39,7 +39,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .default_deadline = options_.default_deadline};
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
                  &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
-                 options_.hybrid};
+                 options_.hybrid,   &match_queues_};
 }
 
 void ProxyHost::Interrupt() {

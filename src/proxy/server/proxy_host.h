@@ -15,6 +15,7 @@
 #include "proxy/route/shard_links.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/transaction_handlers.h"
+#include "proxy/write/match_queues.h"
 
 namespace terrane::proxy {
 
@@ -69,6 +70,7 @@ class ProxyHost {
   Holds holds_;
   CallsInFlight in_flight_;
   ProxySession session_;
+  MatchQueues match_queues_{options_.timer};
   std::unique_ptr<Catalog> catalog_;
   CallEnvironment calls_{};
   StatementEnvironment statements_{};

@@ -53,6 +53,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     MutexLock lock(transaction_->mutex_);
     token_ = transaction_->Token();
     placement_ = PlacementIn(*map);
+    lacks_tickets_ = transaction_->changes_.lacks_tickets();
     const auto first_shards = transaction_->first_shards_;
     const TransactionSizes& sizes = transaction_->sizes_;
     const bool is_large =
@@ -127,6 +128,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     prepare->DoNotWaitForMoves();
     prepare->Watch(call_.write_watch().get());
     prepare->request.set_time(token_.time());
+    prepare->request.set_lacks_tickets(lacks_tickets_);
     v1::PrepareEntry& entry = *prepare->request.mutable_entry();
     *entry.mutable_attempt() = attempt_;
     *entry.mutable_transaction() = token_.transaction();
@@ -172,6 +174,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     v1::RetryRecord& outcome = *commit->request.mutable_outcome() = counts_;
     outcome.set_decision(v1::RetryRecord::COMMITTED);
     commit->request.set_of_session(transaction_->of_session_);
+    commit->request.set_lacks_tickets(lacks_tickets_);
     if (!holders_.empty()) {
       commit->DoNotWaitForMoves();
       commit->Watch(call_.write_watch().get());
@@ -243,6 +246,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
 
   // Of the current attempt:
   v1::RecoveryToken token_;
+  bool lacks_tickets_ = false;
   std::optional<WriteSet::Placement> placement_;
   std::string home_;  // the shard of the primary document
   std::map<std::string, std::vector<WriteSet::Piece>> pieces_;

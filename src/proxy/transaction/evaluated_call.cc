@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/limits/entries_name.h"
 #include "common/limits/transaction_limits.h"
 #include "document/builder.h"
 #include "net/rpc/transaction_errors.h"
@@ -119,11 +120,12 @@ absl::Status EvaluatedCall::AddChanges() {
   // The requests of older levels do not return the values.
   changes.NoteEntries(collection_,
                       request.method() == frames::kMethodOf<v1::ShardWriteRequest> ? response.entries_revision() : 0);
+  const auto map = transaction_.environment_.calls->table->Get();
+  const size_t before = changes.documents();
   for (v1::EvaluatedChange& change : *response.mutable_changes()) {
     transaction_.NoteClaim(change.claim());
     if (change.has_moved()) {
       changes.PassOnRetries(collection_, change);
-      const auto map = transaction_.environment_.calls->table->Get();
       const routing::ChunkRoute* const from = map->Find(collection_, change.shard_key());
       const routing::ChunkRoute* const to = map->Find(collection_, change.moved().shard_key());
       // The shard may hear of the level before the proxy.
@@ -133,6 +135,8 @@ absl::Status EvaluatedCall::AddChanges() {
     }
     changes.Put(collection_, &change);
   }
+  if (const auto* const routes = map->FindCollection(collection_); routes != nullptr && IsNameOfEntries(routes->name))
+    transaction_.entries_ += changes.documents() - before;
   if (transaction_.locking_ == v1::LOCKS_FULLY) transaction_.locks_->BeginRenewals(transaction_.weak_from_this());
   return transaction_.CheckSize();
 }

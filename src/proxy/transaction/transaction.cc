@@ -155,7 +155,8 @@ absl::Status Transaction::CheckSize() {
   memory_.Force(static_cast<int64_t>(changes_.MemoryBytes()));
   if (is_small) return absl::OkStatus();
   const size_t most_documents = knows_version_02_ ? kTransactionDocuments : kWholeCommitDocuments;
-  if (changes_.documents() > most_documents) return refuse("changes more than ", most_documents, " documents");
+  if (changes_.documents() > most_documents + (knows_version_02_ ? entries_ : 0))
+    return refuse("changes more than ", most_documents, " documents");
   if (!knows_version_02_) return refuse("changes more than ", kWholeCommitBytes >> 20, " MiB of documents");
   if (changes_.document_bytes() > kTransactionBytes)
     return refuse("changes more than ", kTransactionBytes >> 20, " MiB of documents");

@@ -172,6 +172,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   void AddLocks(const std::string& shard, v1::ShardLocksRequest* request) override;
   // The steps of a commit, which has the turn of commands_.
   void CheckMissing(const frames::Call& call, frames::Done done);
+  void CompleteEntries(const frames::Call& call, frames::Done done);
   void Decide(const frames::Call& call, frames::Done done);
   void Refused(const frames::Call& call, const absl::Status& refusal, frames::Done done);
   absl::Status Conclude(absl::Status outcome);
@@ -202,6 +203,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   std::shared_ptr<StepOwner> step_ ABSL_GUARDED_BY(mutex_);
   uint64_t time_ ABSL_GUARDED_BY(mutex_);
   WriteSet changes_ ABSL_GUARDED_BY(mutex_);
+  size_t entries_ ABSL_GUARDED_BY(mutex_) = 0;               // of global indexes, among those changes
   std::optional<SentChanges> sent_ ABSL_GUARDED_BY(mutex_);  // set once it has become large
   bool knows_version_02_ ABSL_GUARDED_BY(mutex_) = false;    // the cluster had that feature level at the first change
   Budget::Share memory_ ABSL_GUARDED_BY(mutex_);

@@ -1,6 +1,7 @@
 // Commits and aborts a transaction.
 #include "net/rpc/transaction_errors.h"
 #include "proxy/document_handlers.h"
+#include "proxy/global/late_entries.h"
 #include "proxy/route/too_old.h"
 #include "proxy/statement.h"
 #include "proxy/transaction/commit_calls.h"
@@ -48,7 +49,7 @@ void Transaction::CheckMissing(const frames::Call& call, frames::Done done) {
   MutexLock lock(mutex_);
   if (missing_.empty() || time_ == 0) {
     lock.unlock();
-    return Decide(call, std::move(done));
+    return CompleteEntries(call, std::move(done));
   }
   struct Search {
     Search(std::optional<MonotonicTime> deadline, const Clock* clock) : call(deadline, std::nullopt, clock) {}
@@ -69,6 +70,15 @@ void Transaction::CheckMissing(const frames::Call& call, frames::Done done) {
                  if (!status.ok() && !absl::IsNotFound(status)) Fail(status);
                  CheckMissing(call, done);
                });
+}
+
+void Transaction::CompleteEntries(const frames::Call& call, frames::Done done) {
+  if (!NeedsLateEntries(this)) return Decide(call, std::move(done));
+  WhenEnded(AddLateEntries(shared_from_this(), call.DeadlineOr(environment_.default_deadline)),
+            [this, &call, done = std::move(done)](const absl::Status& status) {
+              if (!status.ok()) Fail(status);
+              Decide(call, done);
+            });
 }
 
 void Transaction::Decide(const frames::Call& call, frames::Done done) {

@@ -111,6 +111,15 @@ void WriteSet::NoteEntries(CollectionId collection, uint64_t revision) {
   least = std::min(least, revision);
 }
 
+void WriteSet::ForEachDocument(CollectionId collection,
+                               const std::function<void(const Key&, std::string_view)>& take) const {
+  for (auto next = documents_.lower_bound(KeyView(collection, "", ""));
+       next != documents_.end() && std::get<0>(next->first) == collection; ++next) {
+    if (const std::string& document = next->second.versions.back().document; !document.empty())
+      take(next->first, document);
+  }
+}
+
 std::optional<std::string> WriteSet::Find(const Key& key) const {
   const auto found = documents_.find(key);
   return found == documents_.end() ? std::nullopt : std::optional(found->second.versions.back().document);

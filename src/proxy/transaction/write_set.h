@@ -77,12 +77,20 @@ class WriteSet {
   void NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change);
   // The commit will store this retry record with each changed document of the collection. `is_first`: it fails if one has it.
   void AddRetry(CollectionId collection, const std::string& record, bool is_first);
+  // The shards of those documents will ask for these tickets.
+  void SetTickets(v1::WriteTickets tickets) { tickets_ = std::move(tickets); }
+  // As in ShardCommitRequest.
+  void NoteLackOfTickets() { lacks_tickets_ = true; }
+  bool lacks_tickets() const { return lacks_tickets_; }
   // Inserts a document without a statement. False: the set has it already.
   bool AddUnseen(Key key, std::string document);
   // The commit will conflict with others that have the same guard. No document may have its key.
   void AddGuard(Key key) { documents_[std::move(key)].versions = {{++step_, ""}}; }
   // The statements have added the entries of the global indexes that this revision of the schema has.
   void NoteEntries(CollectionId collection, uint64_t revision);
+  // All changes so far have got them afterwards.
+  void NoteLateEntries(CollectionId collection, uint64_t revision) { with_entries_[collection] = revision; }
+  const std::map<CollectionId, uint64_t>& entries_revisions() const { return with_entries_; }
   // A statement has found the collection under this v1::Collection::name_revision. After a later one, the commit is refused.
   void NoteName(CollectionId collection, uint64_t revision) { names_.try_emplace(collection, revision); }
   // See v1::WriteGate.
@@ -99,6 +107,8 @@ class WriteSet {
   bool MayCollide(CollectionId collection, const v1::EvaluatedChange& change) const;
   // The last version; empty: deleted. nullopt: the set has not changed the document.
   std::optional<std::string> Find(const Key& key) const;
+  // With the last version of each, unless that is a deletion.
+  void ForEachDocument(CollectionId collection, const std::function<void(const Key&, std::string_view)>& take) const;
   // The step of the collection's last change. 0: it has none.
   Step LastStepOf(CollectionId collection) const;
   // Adds these documents to `own`, as they were at the step.
@@ -179,9 +189,11 @@ class WriteSet {
   size_t bytes_of_writes_ = 0;
   size_t most_bytes_of_writes_ = 0;
   bool replaced_ = false;
+  bool lacks_tickets_ = false;
   uint64_t batch_ = 0;
   uint32_t longest_delay_ = 0;
   std::optional<v1::RetryId> first_open_;
+  std::optional<v1::WriteTickets> tickets_;
 };
 
 }  // namespace terrane::proxy

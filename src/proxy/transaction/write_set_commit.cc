@@ -109,6 +109,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
     change.set_id(std::get<2>(key));
     change.set_retry(record);
     change.set_added(record == first_retry_);
+    if (change.added() && tickets_) *part->mutable_tickets() = *tickets_;
   }
 }
 

@@ -7,9 +7,13 @@
 #include "common/base/mutex.h"
 #include "document/builder.h"
 #include "document/key_encoding.h"
+#include "net/rpc/status.h"
 #include "proxy/read/query_plan.h"
+#include "proxy/read/search.h"
 #include "proxy/route/key_order.h"
 #include "proxy/route/too_old.h"
+#include "proxy/transaction/transaction.h"
+#include "proxy/write/match_queues.h"
 
 namespace terrane::proxy {
 namespace {
@@ -32,22 +36,29 @@ bool Precedes(const FirstMatch& a, const FirstMatch& b) {
 }
 
 // Returns the first match of all pieces, or what an earlier attempt has changed. In key order, the shards of later keys are
-// not waited for, and older shards answer kInvalidArgument.
-Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, const Write& write,
-                                           std::deque<WalkPiece> pieces) {
+// not waited for, unless it is a round of an attempt. Older shards answer kInvalidArgument to that order.
+Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, v1::ShardFindFirstRequest request,
+                                           std::deque<WalkPiece> pieces, Attempt* attempt = nullptr,
+                                           std::shared_ptr<Moment> moment = nullptr) {
+  const bool asks_all = attempt != nullptr || request.sort() != document::Builder().Finish();
+  if (attempt != nullptr) {
+    request.set_attempt(attempt->name());
+    attempt->BeginRound(context.clock().Now());
+  }
   BestMatch best;
-  const auto take = [&best](FirstMatch& page) {
+  const auto take = [&](FirstMatch& page) {
     const MutexLock lock(best.mutex);
+    if (attempt != nullptr) attempt->Note(page.attempt(), context.clock().Now());
     if (Precedes(page, best.first)) best.first.Swap(&page);
   };
   const auto is_known = [&](const WalkPage& page) {
     const MutexLock lock(best.mutex);
-    if (!page.rest || !write.statement.sort().empty() || !best.first.has_first()) return false;
+    if (!page.rest || asks_all || !best.first.has_first()) return false;
     return best.first.changed() ||
            (best.first.order().empty() && best.first.first().shard_key() < page.rest->range.min);
   };
   TERRANE_CO_RETURN_IF_ERROR(
-      co_await WalkMatches(context, SearchOfWrite(context, write), std::move(pieces), take, is_known));
+      co_await WalkMatches(context, std::move(request), std::move(pieces), take, is_known, std::move(moment)));
   best.mutex.AssumeHeld();
   co_return std::move(best.first);
 }
@@ -63,6 +74,8 @@ Task<Counts> ChangeFirstOf(const WriteContext& context, v1::WriteStatement state
     routing::ToProto(pieces.front().range, statement.mutable_range());
     if (pieces.front().filter != nullptr) SetFilter(*pieces.front().filter, &statement);
     std::optional<Counts> counts = co_await SendAlone(context, statement);
+    // Tickets are for one write. A late copy of it would otherwise pass beside the next one.
+    if (statement.has_tickets()) co_return std::move(counts).value_or(v1::RetryRecord());
     if (!counts) {
       pieces = FitToChunks(*context.Map(), context.collection->id, std::move(pieces));
       continue;
@@ -94,7 +107,67 @@ Task<Counts> ChangeFound(const WriteContext& context, Write write, const FirstMa
   co_return co_await ChangeFirstOf(context, std::move(write.statement), std::move(rest));
 }
 
+// It matches no document.
+v1::ShardFindFirstRequest SearchForRecord(const WriteContext& context, int64_t number) {
+  using document::Builder;
+  Write search;
+  v1::WriteStatement& nothing = search.statement;
+  nothing.set_number(number);
+  nothing.set_filter(
+      Builder()
+          .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
+          .Finish());
+  nothing.set_sort(Builder().Append("_id", 1).Finish());
+  return SearchOfWrite(context, search);
+}
+
+// One round of the attempt. All shards answer for the same moment, so a match cannot pass between them.
+Task<absl::StatusOr<FirstMatch>> FindFirstAtMoment(const WriteContext& context, const Write& write, Attempt* attempt) {
+  constexpr int kMostTickets = 256;
+  const std::shared_ptr<Moment> moment = MomentFor(context, {});
+  while (true) {
+    absl::StatusOr<FirstMatch> found =
+        co_await FindFirst(context, SearchOfWrite(context, write), PiecesOf(write.plan), attempt, moment);
+    if (IsMomentPassed(found.status())) {
+      co_await Callback<bool>([&](auto then) { moment->Advance(then); });
+      continue;
+    }
+    // Another attempt may have inserted its document outside of the filter's keys.
+    const bool has_all_keys = write.plan.ranges.size() == 1 && write.plan.ranges[0] == KeyRange();
+    if (attempt->answers() > kMostTickets || (write.statement.upsert() && !has_all_keys)) attempt->DiscardRound();
+    co_return found;
+  }
+}
+
 }  // namespace
+
+Attempt NewAttempt(const WriteContext& context) {
+  return Attempt(NameOf(context.environment->session->Take(1)) | 1U);
+}
+
+Task<AloneResult> ChangeFirstMatchAlone(const WriteContext& context, Write write, Attempt* attempt) {
+  MatchQueues::Place place(context.environment->match_queues, context.collection->id, write.statement);
+  for (bool has_lost = false;; has_lost = true) {
+    co_await place.AwaitTurn(has_lost);
+    const absl::StatusOr<FirstMatch> found = co_await FindFirstAtMoment(context, write, attempt);
+    if (!found.ok()) co_return AloneResult{found.status()};
+    if (found->changed()) co_return AloneResult{v1::RetryRecord(), found->first().shard_key()};
+    const bool may_write = found->has_first() || write.statement.upsert();
+    if (may_write ? !attempt->is_alone() : attempt->meets_write()) {
+      const absl::StatusOr<std::string> key = co_await FindRetryRecord(context, write.statement, attempt);
+      if (!key.ok()) co_return AloneResult{key.status()};
+      if (!key->empty()) co_return AloneResult{v1::RetryRecord(), *key};
+    }
+    if (!found->has_first()) co_return AloneResult{v1::RetryRecord()};
+    Write change = write;
+    change.statement.set_upsert(false);
+    change.statement.mutable_progress()->Clear();
+    *change.statement.mutable_tickets() = attempt->TakeTickets(context.RetryOf(write.statement));
+    Counts counts = co_await ChangeFound(context, std::move(change), *found);
+    if (!counts.ok() || counts->matched() + counts->deleted() + counts->inserted() > 0)
+      co_return AloneResult{std::move(counts)};
+  }
+}
 
 v1::ShardFindFirstRequest SearchOfWrite(const WriteContext& context, const Write& write) {
   const v1::WriteStatement& statement = write.statement;
@@ -136,7 +209,7 @@ Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
   }
   const bool sorts = !write.statement.sort().empty();
   while (true) {
-    const absl::StatusOr<FirstMatch> found = co_await FindFirst(context, write, pieces);
+    const absl::StatusOr<FirstMatch> found = co_await FindFirst(context, SearchOfWrite(context, write), pieces);
     // An older shard does not know the order of the keys.
     if (!sorts && (absl::IsInvalidArgument(found.status()) || absl::IsUnimplemented(found.status())))
       co_return co_await ChangeFirstOf(context, write.statement, pieces);
@@ -147,19 +220,35 @@ Task<Counts> ChangeFirstMatch(const WriteContext& context, Write write) {
   }
 }
 
-Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement) {
-  using document::Builder;
-  Write search;
-  v1::WriteStatement& nothing = search.statement;
-  nothing.set_number(statement.number());
-  nothing.set_filter(
-      Builder()
-          .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
-          .Finish());
-  nothing.set_sort(Builder().Append("_id", 1).Finish());
+Task<absl::StatusOr<std::string>> FindRetryRecord(const WriteContext& context, const v1::WriteStatement& statement,
+                                                  Attempt* attempt) {
+  const CallEnvironment& calls = *context.environment->calls;
   const std::deque<WalkPiece> everywhere(1);
-  TERRANE_CO_ASSIGN_OR_RETURN(const FirstMatch found, co_await FindFirst(context, search, everywhere));
-  co_return found.first().shard_key();
+  const MonotonicTime give_up = context.NextDeadline();
+  rpc::Backoff backoff(calls.retries);
+  // After a new leader or owner, or another attempt, it needs up to so many rounds in a row. The pause leaves them to the other one.
+  constexpr int kRoundsAtOnce = 3;
+  for (int round = 1;; ++round) {
+    TERRANE_CO_ASSIGN_OR_RETURN(
+        const FirstMatch found,
+        co_await FindFirst(context, SearchForRecord(context, statement.number()), everywhere, attempt));
+    if (found.has_first() || attempt == nullptr || attempt->is_alone()) co_return found.first().shard_key();
+    if (round % kRoundsAtOnce != 0) continue;
+    const std::optional<std::chrono::nanoseconds> pause = backoff.Next(context.clock().Now(), give_up);
+    if (!pause || calls.in_flight->ended()) {
+      co_return rpc::WithReason(Unavailable("another attempt of the write has not ended in time"),
+                                v1::ErrorDetail::OUTCOME_UNKNOWN);
+    }
+    co_await Callback<bool>([&](auto then) { calls.timer->After(*pause, [then] { then(true); }); });
+  }
+}
+
+Task<absl::StatusOr<bool>> HaveRetryRecords(const WriteContext& context, int64_t first, int64_t last) {
+  v1::ShardFindFirstRequest request = SearchForRecord(context, first);
+  request.set_later_statements(static_cast<int32_t>(last - first));
+  const std::deque<WalkPiece> everywhere(1);
+  TERRANE_CO_ASSIGN_OR_RETURN(const FirstMatch found, co_await FindFirst(context, std::move(request), everywhere));
+  co_return found.has_first();
 }
 
 }  // namespace terrane::proxy

@@ -25,8 +25,7 @@ Task<std::optional<Counts>> ChangeHolder(const WriteContext& context, Write writ
     const absl::StatusOr<Lookup> lookup = co_await LookUp(context, value, v1::ReadOptions::default_instance());
     if (!lookup.ok()) co_return Counts(lookup.status());
     const std::optional<routing::GlobalEntry>& entry = lookup->entry;
-    if (!lookup->is_known || (entry && entry->takes > 1 && MayRepeatSince(context, entry->taken_ms)))
-      co_return std::nullopt;
+    if (!lookup->is_known || (entry && MayHaveChangedHands(context, *entry))) co_return std::nullopt;
     // Otherwise another document has taken the value meanwhile.
     if (!entry || *lookup == before) co_return Counts(v1::RetryRecord());
     write.AimAt(entry->shard_key);
@@ -43,6 +42,10 @@ bool IsFirstHolder(const NamedValue& value, Transaction& attempt) {
   if (!written) return false;
   const absl::StatusOr<routing::GlobalEntry> entry = routing::GlobalEntry::Parse(*written);
   return entry.ok() && entry->takes == 1;
+}
+
+bool MayHaveChangedHands(const WriteContext& context, const routing::GlobalEntry& entry) {
+  return entry.takes > 1 && MayRepeatSince(context, entry.taken_ms);
 }
 
 bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index) {

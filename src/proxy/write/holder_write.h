@@ -18,6 +18,8 @@ inline bool IsMiss(const Counts& counts) {
 // Whether the attempt gives the value to a document, and its entry knows of no earlier one.
 bool IsFirstHolder(const NamedValue& value, Transaction& attempt);
 
+// Whether an earlier attempt may have changed a former holder of the value.
+bool MayHaveChangedHands(const WriteContext& context, const routing::GlobalEntry& entry);
 // Whether an earlier attempt may have changed a holder of the value that never had an entry.
 bool MayBeOlderThanIndex(const WriteContext& context, const OpenGlobalIndex& index);
 

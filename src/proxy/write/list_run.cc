@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <set>
 #include <utility>
 
 #include "common/base/mutex.h"
@@ -12,9 +13,11 @@
 #include "proxy/within_rights.h"
 #include "proxy/write/all_matches.h"
 #include "proxy/write/earlier_attempts.h"
+#include "proxy/write/likely_duplicates.h"
 #include "proxy/write/one_document.h"
 #include "proxy/write/ordered_commit.h"
 #include "proxy/write/record_release.h"
+#include "proxy/write/value_commit.h"
 
 namespace terrane::proxy {
 namespace {
@@ -107,7 +110,7 @@ class ListRun {
     for (size_t searches = 0, bytes = 0; window_.size() < most && searches < kWindowSearches && bytes < kWindowBytes;) {
       Write& write = window_.emplace_back();
       Plan(list_.statements[first_ + PlaceOf(write)], list_.format, &write);
-      if (write.statement.scope() != v1::WriteStatement::NAMED) ++searches;
+      if (write.statement.scope() != v1::WriteStatement::NAMED && !write.value) ++searches;
       bytes += write.statement.update().size() + write.statement.filter().size();
     }
     has_ended_.resize(window_.size());
@@ -200,9 +203,9 @@ class ListRun {
         End(write, std::move(outcome));
       }
     }
-    // Of two statements that want the same unique value, the first one gets it.
+    // Of two statements that want the same unique value, the first one gets it. Those that name a value share commits.
     const auto takes_values = [this](const Write* write) {
-      return MayTakeValues(*context_.collection, write->statement);
+      return write->value || MayTakeValues(*context_.collection, write->statement);
     };
     keeps_order_ = list_.ordered || left.size() == 1 || std::ranges::any_of(left, takes_values);
     if (keeps_order_) {
@@ -224,40 +227,69 @@ class ListRun {
     co_return !is_replaced_;
   }
 
+  // What the commits of a lane have shown so far.
+  struct Commits {
+    bool are_possible = false;
+    CommitSize size{};
+    bool expect_entries = false;
+    std::set<const Write*> duplicates{};  // they have let later inserts pass, and run alone
+  };
+
   // Returns whether all its statements have ended.
   Task<bool> RunLane(Lane lane) {
     size_t most = kWindowStatements * 4;
-    bool may_commit = keeps_order_;
-    CommitSize size;
-    bool expects_entries = false;
-    while (!lane.empty() && !is_replaced_ && (!keeps_order_ || GoesOn())) {
+    Commits commits{keeps_order_};
+    while (!lane.empty() && !is_replaced_ && (!keeps_order_ || !commits.duplicates.empty() || GoesOn())) {
       const WriteContext context = ContextFor(*lane[0]);
-      const Way way = WayOf(context.RoutingBy(*context.Map()), *lane[0]);
-      const std::span together = std::span(lane).first(may_commit ? CountWritesToCommit(context, size.Of(lane)) : 0);
-      const size_t first = first_ + PlaceOf(*lane[0]);
-      if (!together.empty()) {
-        const WriteContext recording = Recording(context);
-        absl::StatusOr<std::vector<v1::RetryRecord>> counts =
-            co_await CommitInOrder(recording, together, expects_entries);
-        const bool has_passed = counts.ok() && !counts->empty();
-        // Without a global index, the others need no commit.
-        may_commit = has_passed || !context.collection->global_indexes.empty();
-        size.NoteCommit(together.size(), has_passed);
-        expects_entries = expects_entries || !has_passed;
-        if (!counts.ok()) was_sent_again_ = true;
-        for (size_t i = 0; has_passed && i < together.size(); ++i)
-          End(*together[i], OutcomeOf(std::move((*counts)[i])));
-        if (!counts.ok()) Refuse(*lane[0], counts.status());
-      } else if (way == Way::kOneChunk) {
-        most = co_await SendBatch(context, lane, most);
-      } else {
-        WriteOutcome outcome = co_await RunAlone(context, *lane[0], way);
-        End(*lane[0], std::move(outcome));
+      const bool has_tried = co_await CommitFirst(Recording(context), &lane, &commits);
+      if (!has_tried) {
+        const Way way = WayOf(context.RoutingBy(*context.Map()), *lane[0]);
+        if (way == Way::kOneChunk) {
+          most = co_await SendBatch(context, lane, most);
+        } else {
+          WriteOutcome outcome = co_await RunAlone(context, *lane[0], way);
+          End(*lane[0], std::move(outcome));
+        }
+        commits.size.NoteAlone(outcomes_[first_ + PlaceOf(*lane[0])].status.ok());
       }
-      if (together.empty()) size.NoteAlone(outcomes_[first].status.ok());
-      std::erase_if(lane, [this](const Write* write) { return has_ended_[PlaceOf(*write)] != 0; });
+      const auto has_ended = [this](const Write* write) { return has_ended_[PlaceOf(*write)] != 0; };
+      std::erase_if(lane, has_ended);
+      std::erase_if(commits.duplicates, has_ended);
     }
     co_return lane.empty();
+  }
+
+  // Lets the first statements of the lane share a commit. False: that is not possible, or not faster.
+  Task<bool> CommitFirst(WriteContext context, Lane* lane, Commits* commits) {
+    if (!commits->are_possible) co_return false;
+    std::span<Write* const> together = commits->size.Of(*lane);
+    if (!commits->duplicates.empty())
+      together = {together.begin(),
+                  std::ranges::find_if(together, [&](const Write* one) { return commits->duplicates.contains(one); })};
+    const size_t by_value = CountWritesByValue(context, together);
+    together = together.first(by_value > 0 ? by_value : CountWritesToCommit(context, together));
+    if (together.empty()) co_return false;
+    const Task<absl::StatusOr<std::vector<v1::RetryRecord>>> commit =
+        by_value > 0 ? CommitByValue(context, together) : CommitInOrder(context, together, commits->expect_entries);
+    absl::StatusOr<std::vector<v1::RetryRecord>> counts = co_await commit;
+    const bool has_passed = counts.ok() && !counts->empty();
+    for (size_t i = 0; has_passed && i < counts->size(); ++i) End(*together[i], OutcomeOf(std::move((*counts)[i])));
+    if (!counts.ok()) {
+      was_sent_again_ = true;
+      Refuse(*together[0], counts.status());
+    }
+    // Without a global index, the others need no commit.
+    commits->are_possible = has_passed || !context.collection->global_indexes.empty();
+    if (counts.ok() && !has_passed && commits->are_possible && !list_.ordered && together[0]->inserts() &&
+        together.size() > 1 && commits->duplicates.empty()) {
+      commits->duplicates = co_await FindLikelyDuplicates(context, together);
+      std::ranges::stable_partition(std::span(*lane).first(together.size()),
+                                    [&](const Write* one) { return !commits->duplicates.contains(one); });
+      if (!commits->duplicates.empty()) co_return true;
+    }
+    commits->size.NoteCommit(together.size(), has_passed);
+    commits->expect_entries = commits->expect_entries || !has_passed;
+    co_return true;
   }
 
   // A transaction needs retry records, also if the list wants none.

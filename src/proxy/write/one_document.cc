@@ -3,20 +3,17 @@
 #include <utility>
 
 #include "cluster/routing/statement_keys.h"
-#include "cluster/routing/write_options.h"
 #include "common/base/hybrid_clock.h"
 #include "document/builder.h"
-#include "document/expression/expression.h"
 #include "document/object_id.h"
-#include "document/server_timestamps.h"
 #include "net/rpc/retry_id_lifetime.h"
 #include "net/rpc/transaction_errors.h"
-#include "proxy/read/query_plan.h"
 #include "proxy/route/replaced.h"
 #include "proxy/transaction/transactions.h"
 #include "proxy/write/first_match.h"
 #include "proxy/write/holder_write.h"
 #include "proxy/write/own_transaction.h"
+#include "proxy/write/upserted.h"
 
 namespace terrane::proxy {
 namespace {
@@ -26,6 +23,11 @@ using Claims = OwnTransaction::Claims;
 absl::Status NotEndedInTime(std::string_view what, const absl::Status& last) {
   return rpc::WithReason(Unavailable(what, " has not ended in time: ", MessageOf(last)),
                          v1::ErrorDetail::OUTCOME_UNKNOWN);
+}
+
+// A plain write without a deadline waits as long as another transaction keeps its lock. So must one that becomes a transaction.
+void OutwaitLocks(WriteContext* context) {
+  context->patient = context->patient || (context->caller != nullptr && !context->caller->deadline());
 }
 
 // It must follow from the request alone, because two attempts may choose different documents. So it is what the statement
@@ -80,45 +82,6 @@ void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRec
   });
 }
 
-// What an upsert without the shard key inserts.
-struct Upserted {
-  NewDocument made;
-  v1::RetryRecord counts;
-  bool has_new_id = false;
-  bool needs_timestamps = false;  // which only a shard can give
-};
-
-absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::WriteStatement& statement) {
-  const int64_t now_ms = context.NowMs();
-  TERRANE_ASSIGN_OR_RETURN(const document::Collation collation, routing::CollationOf(statement));
-  const std::string all = document::Builder().Finish();
-  TERRANE_ASSIGN_OR_RETURN(const document::Filter filter,
-                           document::Filter::Parse(statement.filter().empty() ? all : statement.filter()));
-  TERRANE_ASSIGN_OR_RETURN(const document::Update update, routing::UpdateOf(statement, collation));
-  const std::vector<std::string>& key_paths = context.collection->pattern.paths();
-  Upserted upserted;
-  upserted.needs_timestamps = update.is_replacement() && context.caller->waivers().empty_timestamps &&
-                              document::HasEmptyTimestamps(statement.update(), key_paths);
-  const auto stand_in = [&] {
-    upserted.needs_timestamps = true;
-    return document::TimestampOf(HybridSpan(WallTime(now_ms)));
-  };
-  TERRANE_ASSIGN_OR_RETURN(const std::string bson, update.ApplyAsUpsert(filter, now_ms, key_paths, stand_in));
-  TERRANE_ASSIGN_OR_RETURN(upserted.made, MakeNewDocument(*context.collection, v1::BSON, bson, std::nullopt,
-                                                          context.Map()->feature_level()));
-  upserted.has_new_id = !document::FindDirect(bson, "_id");
-  upserted.counts.set_upserted_id(IdOf(upserted.made.document));
-  if (statement.has_returned()) upserted.counts.mutable_answer()->set_found(statement.returned().after());
-  if (!statement.returned().after()) return upserted;
-  TERRANE_ASSIGN_OR_RETURN(
-      const PlannedProjection projection,
-      PlanProjection(v1::BSON, statement.returned().projection(), routing::FilterWithOptions(statement), now_ms));
-  document::Evaluation evaluation(now_ms, static_cast<uint64_t>(now_ms), collation);
-  TERRANE_ASSIGN_OR_RETURN(*upserted.counts.mutable_answer()->mutable_document(),
-                           projection.parsed.Apply(upserted.made.document, filter, &evaluation));
-  return upserted;
-}
-
 // Lets the shard of the new document make it once more. Nothing matches there, as the snapshot is the same.
 void AimAtUpserted(const Upserted& upserted, Write* write) {
   if (upserted.has_new_id) {  // the shard key may depend on it
@@ -164,14 +127,24 @@ Counts CountsOfOutcome(Counts outcome, const absl::Status& if_aborted) {
   return outcome.ok() && outcome->decision() != v1::RetryRecord::COMMITTED ? if_aborted : std::move(outcome);
 }
 
+// For a statement whose retry record lies under this shard key.
+Task<Counts> RepeatAt(const WriteContext& context, Write write, std::string shard_key) {
+  write.AimAt(shard_key);
+  write.statement.set_may_be_retry(false);
+  co_return co_await ChangeOne(context, write);
+}
+
+// Whether other attempts of the statement may be plain writes, which only tickets can keep out.
+bool UsesTickets(const WriteContext& context, const Write& write) {
+  return !context.in_transaction() && !write.value && context.Map()->feature_level() >= kVersion03Level;
+}
+
 // nullopt: the statement has left no retry record.
 Task<std::optional<Counts>> RepeatIfRecorded(const WriteContext& context, Write write) {
   const absl::StatusOr<std::string> key = co_await FindRetryRecord(context, write.statement);
   if (!key.ok()) co_return Counts(key.status());
   if (key->empty()) co_return std::nullopt;
-  write.AimAt(*key);
-  write.statement.set_may_be_retry(false);
-  Counts counts = co_await ChangeOne(context, write);
+  Counts counts = co_await RepeatAt(context, std::move(write), *key);
   co_return std::move(counts);
 }
 
@@ -182,23 +155,34 @@ bool MayHaveMetRecord(const absl::Status& error) {
 }
 
 // Returns the stored outcome, as OwnTransaction::Commit.
-Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, Claims claims, OwnTransaction* own) {
+Task<Counts> AttemptOnce(const WriteContext& context, const Write& write, Claims claims, OwnTransaction* own,
+                         Attempt* attempt) {
   co_await own->Begin(claims);
   Counts counts = co_await ChangeOrInsert(own->inside(), write);
+  const bool uses_tickets = UsesTickets(context, write);
   // Another attempt may have gone straight to an earlier holder of the value, just before this snapshot.
-  if (counts.ok() && context.is_repeatable &&
+  const bool may_have_had_holder =
+      counts.ok() && context.is_repeatable &&
       (counts->matched() > 0 || !write.value || !IsFirstHolder(*write.value, own->attempt())) &&
-      MayHaveValueInFilter(*context.collection, write.plan)) {
-    const absl::StatusOr<std::string> recorded = co_await FindRetryRecord(context, write.statement);
+      MayHaveValueInFilter(*context.collection, write.plan);
+  if (may_have_had_holder || (counts.ok() && uses_tickets && !attempt->is_alone())) {
+    const absl::StatusOr<std::string> recorded =
+        co_await FindRetryRecord(context, write.statement, uses_tickets ? attempt : nullptr);
     if (!recorded.ok() || !recorded->empty())
       counts = recorded.ok() ? rpc::WriteConflict("the statement has run before") : recorded.status();
   }
+  if (counts.ok() && uses_tickets) {
+    own->attempt().WithChanges(
+        [&](WriteSet& changes) { changes.SetTickets(attempt->TakeTickets(context.RetryOf(write.statement))); });
+  }
+  if (!uses_tickets && !write.value) own->attempt().WithChanges([](WriteSet& changes) { changes.NoteLackOfTickets(); });
   if (counts.ok()) StandForWrite(context, write, &*counts, own->attempt());
   co_return co_await own->Commit(counts);
 }
 
-Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, MonotonicTime give_up, OwnTransaction* own,
+Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, OwnTransaction* own, Attempt* attempt,
                             std::shared_ptr<Turns>* turn) {
+  MonotonicTime give_up = context.NextDeadline();
   constexpr int kQuickAttempts = 3;
   int same_losses = 0;
   bool may_have_committed = false;
@@ -208,7 +192,7 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     if (context.clock().Now() >= give_up)
       co_return NotEndedInTime("the write", Unavailable("other writes want the same documents"));
     const Claims where = same_losses > 0 ? Claims::kWhereLost : Claims::kNowhere;
-    Counts counts = co_await AttemptOnce(context, write, where, own);
+    Counts counts = co_await AttemptOnce(context, write, where, own, attempt);
     if (counts.ok()) co_return CountsOfOutcome(counts, RefusedBefore());
     const absl::Status error = counts.status();
     if (context.Map()->IsReplaced(context.collection->id)) co_return CollectionReplaced();
@@ -217,7 +201,9 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
     if (!context.collection->HasItsNameIn(*context.Map()))
       co_return may_have_committed ? RenamedWithoutAnswer() : NameIsOutdated();
     if (rpc::IsUnanswered(error)) co_return NotEndedInTime("the write", error);
-    if (context.is_repeatable && (MayHaveMetRecord(error) || (write.value && !rpc::MayRunAgain(error)))) {
+    const bool uses_tickets = UsesTickets(context, write);
+    if ((context.is_repeatable || uses_tickets) &&
+        (MayHaveMetRecord(error) || ((write.value || uses_tickets) && !rpc::MayRunAgain(error)))) {
       std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
       if (repeated) co_return *std::move(repeated);
     }
@@ -240,7 +226,8 @@ Task<Counts> AttemptKeyless(const WriteContext& context, const Write& write, Mon
   }
 }
 
-Task<Counts> ChangeUnrecorded(const WriteContext& context, const Write& write) {
+Task<Counts> ChangeUnrecorded(WriteContext context, const Write& write, Attempt attempt) {
+  OutwaitLocks(&context);
   OwnTransaction own(context, PlaceOfOutcome(context, *context.collection, write.statement));
   // An upsert by a value that misses its document conflicts at the entry.
   if (!write.value) own.AskShardsForTimes();
@@ -251,10 +238,9 @@ Task<Counts> ChangeUnrecorded(const WriteContext& context, const Write& write) {
     const bool is_forgotten = rpc::ReasonOf(outcome.status()) == v1::ErrorDetail::OUTCOME_FORGOTTEN;
     if (outcome.ok() ? outcome->decision() == v1::RetryRecord::COMMITTED : !is_forgotten) co_return outcome;
   }
-  const MonotonicTime give_up = context.NextDeadline();
   auto turns = context.environment->transactions->TurnsOf(context.collection->id, write.statement.filter());
   co_await Callback<bool>([&](auto then) { turns->Take([then] { then(true); }); });
-  Counts counts = co_await AttemptKeyless(context, write, give_up, &own, &turns);
+  Counts counts = co_await AttemptKeyless(context, write, &own, &attempt, &turns);
   if (turns != nullptr) turns->Pass();
   context.caller->AddWork(own.TakeWork());
   co_return counts;
@@ -264,7 +250,20 @@ Task<Counts> ChangeKeyless(const WriteContext& context, const Write& write) {
   if (context.in_transaction()) co_return co_await ChangeOrInsert(context, write);
   std::optional<Counts> repeated = co_await RepeatIfRecorded(context, write);
   if (repeated) co_return *std::move(repeated);
-  co_return co_await ChangeUnrecorded(context, write);
+  co_return co_await ChangeUnrecorded(context, write, NewAttempt(context));
+}
+
+// Way::kKeyless with tickets. Only an insert is a transaction, because equal upserts must conflict.
+Task<Counts> ChangeWithTickets(const WriteContext& context, const Write& write) {
+  Attempt attempt = NewAttempt(context);
+  AloneResult result = co_await ChangeFirstMatchAlone(context, write, &attempt);
+  if (!result.recorded_key.empty()) co_return co_await RepeatAt(context, write, result.recorded_key);
+  if (IsMiss(result.counts) && write.statement.upsert())
+    co_return co_await ChangeUnrecorded(context, write, std::move(attempt));
+  if (HasRecordsElsewhere(result.counts.status())) co_return co_await RepeatOrChange(context, write);
+  if (NeedsTransaction(context, write, result.counts.status()))
+    co_return co_await ChangeUnrecorded(context, write, std::move(attempt));
+  co_return std::move(result.counts);
 }
 
 // If an upsert gives its new document another value, no entry leads its repetition there.
@@ -292,7 +291,7 @@ Task<Counts> ChangeByValue(const WriteContext& context, Write write, const Named
 
   if (!write.statement.upsert()) co_return v1::RetryRecord();
   if (context.in_transaction()) co_return co_await InsertUpserted(context, write);
-  co_return co_await ChangeUnrecorded(context, write);
+  co_return co_await ChangeUnrecorded(context, write, NewAttempt(context));
 }
 
 // For a statement with a shard key, after NEEDS_TRANSACTION.
@@ -347,6 +346,7 @@ Task<Counts> ChangeOne(const WriteContext& context, const Write& write) {
   while (!counts) {
     const Way way = WayOf(context.RoutingBy(*context.Map()), write);
     if (way == Way::kByValue && write.value) co_return co_await ChangeByValue(context, write, *write.value);
+    if (way == Way::kKeyless && UsesTickets(context, write)) co_return co_await ChangeWithTickets(context, write);
     if (way == Way::kKeyless) co_return co_await ChangeKeyless(context, write);
     if (way == Way::kNowhere && !context.collection->unsharded) co_return UpsertLacksKey(*context.collection);
     if (way == Way::kNowhere) co_return co_await ChangeInSpread(context, write);
@@ -381,7 +381,8 @@ bool NeedsTransaction(const WriteContext& context, const Write& write, const abs
          (routing::NamesShardKey(write.statement) || (!collection.unsharded && !collection.needs_key));
 }
 
-Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write, absl::Status refusal) {
+Task<Counts> ChangeInTransaction(WriteContext context, const Write& write, absl::Status refusal) {
+  OutwaitLocks(&context);
   if (!routing::NamesShardKey(write.statement)) co_return co_await ChangeKeyless(context, write);
   if (rpc::AsksForTransaction(refusal)) {
     Counts counts = co_await ChangeWithEntries(context, write);

@@ -4,9 +4,9 @@
 // - An update changes the shard key. It then deletes its document and inserts it again, perhaps on another shard. The
 //   outcome lies under the old key and the update's RetryId, so a repeated update finds it.
 // - It takes a value of a global index. Its document gets an ordinary retry record, which a repetition finds.
-// - Way::kKeyless. Two attempts could choose two documents. So all store their outcome under a key that follows from the
-//   RetryId alone. The first outcome wins, also "nothing matches", and the others return it. The changed document gets an
-//   ordinary retry record too, which follows it to other shard keys.
+// - An upsert without the shard key inserts, or the statement has Way::kKeyless below feature level 21. All attempts store
+//   their outcome under a key that follows from the RetryId alone. The first outcome wins, and the others return it. The changed
+//   document gets an ordinary retry record too, which follows it to other shard keys.
 //
 // An upsert that inserts there also writes a guard, under the hash of its filter. So equal upserts conflict, and the later one
 // finds the document when it runs again.
@@ -26,6 +26,6 @@ Task<Counts> RepeatOrChange(const WriteContext& context, Write write);
 // Whether a shard has refused the statement only because it needs a transaction.
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal);
 // After such a refusal.
-Task<Counts> ChangeInTransaction(const WriteContext& context, const Write& write, absl::Status refusal);
+Task<Counts> ChangeInTransaction(WriteContext context, const Write& write, absl::Status refusal);
 
 }  // namespace terrane::proxy

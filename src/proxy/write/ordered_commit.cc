@@ -14,25 +14,17 @@ namespace {
 
 using AllCounts = std::vector<v1::RetryRecord>;
 
-// Timestamps ascend in the order of the statements only if one shard follows the other.
-bool MayTakeTimestamps(const WriteContext& context, const v1::WriteStatement& statement) {
-  if (statement.kind() == v1::WriteStatement::INSERT) {
-    return context.caller->waivers().empty_timestamps &&
-           document::HasEmptyTimestamps(statement.update(), context.collection->pattern.paths());
-  }
-  if (statement.kind() == v1::WriteStatement::DELETE) return false;
-  const auto first = document::Fields(statement.update()).begin();
-  const bool has_operators = first != std::default_sentinel && first->name.starts_with('$');
-  return !has_operators || document::FindDirect(statement.update(), "$currentDate");
+bool NamesTimestamp(std::string_view update) {
+  const std::optional<document::ValueView> dates = document::FindDirect(update, "$currentDate");
+  return dates && (dates->type() != document::Type::kDocument || dates->AsDocument().contains("timestamp"));
 }
 
 bool MayJoin(const WriteContext& context, const Write& first, const Write& write, bool takes_values) {
   const v1::WriteStatement& statement = write.statement;
   if (write.inserts() != first.inserts()) return false;
   if (statement.of_many()) return true;
-  const bool is_plain_replacement = takes_values && statement.kind() == v1::WriteStatement::REPLACE &&
-                                    !document::HasEmptyTimestamps(statement.update(), {});
-  if (!is_plain_replacement && MayTakeTimestamps(context, statement)) return false;
+  if (MayTakeTimestamps(context, statement) || (statement.kind() == v1::WriteStatement::REPLACE && !takes_values))
+    return false;
   return write.inserts() || (statement.scope() == v1::WriteStatement::NAMED && (takes_values || !statement.upsert()) &&
                              !statement.has_returned() && !MayChangeKey(*context.collection, write));
 }
@@ -45,32 +37,56 @@ bool HasGlobalValues(const OpenCollection& collection, std::string_view inserted
   });
 }
 
-// False: they cannot share a commit.
-bool AddEntriesOfInserts(const WriteContext& context, std::span<Write* const> writes, Transaction* attempt) {
-  const OpenCollection& collection = *context.collection;
-  const int64_t now_ms = context.NowMs();
-  std::vector<WantedEntry> wanted;
-  uint64_t revision = 0;
-  for (const std::shared_ptr<const OpenGlobalIndex>& index : collection.global_indexes) {
-    revision = std::max(revision, index->definition.global().since());
-    for (const Write* const write : writes) {
-      const v1::WriteStatement& insert = write->statement;
-      const routing::GlobalEntry holder{"", collection.id, insert.shard_key(), insert.id(), now_ms};
-      if (!AddWantedEntries(index, insert.update(), holder, &wanted).ok() || wanted.size() > kWholeCommitDocuments)
-        return false;
-    }
-  }
-  attempt->WithChanges([&](WriteSet& changes) { changes.NoteEntries(collection.id, revision); });
-  return collection.KnowsGlobalIndexes() && AddAbsentEntries(wanted, attempt);
-}
-
 // The last bit is set, because 0 means no batch.
 uint64_t BatchOf(const v1::RetryId& id) {
   return NameOf(id) | 1U;
 }
 
-// Lets the shards compute the changes, chunk by chunk. False: a statement has failed, or has found nothing.
-Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, AllCounts* counts) {
+// Its document follows when the statements are known.
+v1::RecoveryToken NewPlaceOfOutcome(const WriteContext& context) {
+  v1::RecoveryToken token;
+  *token.mutable_transaction() = context.environment->session->Take(1);
+  token.set_time(HybridSpan(context.HybridPresent()));
+  token.set_collection_id(context.collection->id.value());
+  return token;
+}
+
+}  // namespace
+
+bool MayTakeTimestamps(const WriteContext& context, const v1::WriteStatement& statement) {
+  if (statement.kind() == v1::WriteStatement::INSERT) {
+    return context.caller->waivers().empty_timestamps &&
+           document::HasEmptyTimestamps(statement.update(), context.collection->pattern.paths());
+  }
+  if (statement.kind() == v1::WriteStatement::DELETE) return false;
+  if (statement.kind() == v1::WriteStatement::REPLACE) return document::HasEmptyTimestamps(statement.update(), {});
+  const auto first = document::Fields(statement.update()).begin();
+  const bool has_operators = first != std::default_sentinel && first->name.starts_with('$');
+  return !has_operators || NamesTimestamp(statement.update());
+}
+
+bool AddWantedEntriesOfInsert(const WriteContext& context, const v1::WriteStatement& insert,
+                              std::vector<WantedEntry>* wanted) {
+  const OpenCollection& collection = *context.collection;
+  const routing::GlobalEntry holder{"", collection.id, insert.shard_key(), insert.id(), context.NowMs()};
+  const auto adds = [&](const auto& index) { return AddWantedEntries(index, insert.update(), holder, wanted).ok(); };
+  return std::ranges::all_of(collection.global_indexes, adds) && wanted->size() <= kWholeCommitDocuments;
+}
+
+OrderedCommit::OrderedCommit(const WriteContext& context)
+    : context_(context), own_(context, NewPlaceOfOutcome(context)) {}
+
+Task<bool> OrderedCommit::Begin(bool reads) {
+  return own_.Begin(OwnTransaction::Claims::kNowhere, reads ? 0 : own_.place().time());
+}
+
+Task<bool> OrderedCommit::BeginWithAllWrites() {
+  own_.AskShardsForTimes(/*skips_unchanged=*/false);
+  return Begin(/*reads=*/true);
+}
+
+Task<bool> OrderedCommit::Evaluate(std::span<Write* const> writes, AllCounts* counts, bool may_miss) {
+  const WriteContext& inside = own_.inside();
   // In another order, a statement could take a value that a later one frees.
   const auto takes_values = [&inside](const Write* write) {
     return !write->inserts() && MayTakeValues(*inside.collection, write->statement);
@@ -93,7 +109,7 @@ Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, 
       if (!result.done()) break;
       const bool has_document =
           batch.writes[i]->inserts() || result.counts().matched() + result.counts().inserted() == 1;
-      if (result.code() != 0 || !has_document) co_return false;
+      if (result.code() != 0 || (!has_document && !may_miss)) co_return false;
       (*counts)[left.extract(batch.writes[i]).mapped()].Swap(result.mutable_counts());
     }
     std::erase_if(lane, [&left](const Write* write) { return !left.contains(write); });
@@ -101,7 +117,60 @@ Task<bool> Evaluate(const WriteContext& inside, std::span<Write* const> writes, 
   co_return true;
 }
 
-}  // namespace
+bool OrderedCommit::AddEntries(std::span<const WantedEntry> wanted) {
+  const OpenCollection& collection = *context_.collection;
+  uint64_t revision = 0;
+  for (const std::shared_ptr<const OpenGlobalIndex>& index : collection.global_indexes)
+    revision = std::max(revision, index->definition.global().since());
+  attempt().WithChanges([&](WriteSet& changes) { changes.NoteEntries(collection.id, revision); });
+  return collection.KnowsGlobalIndexes() && AddAbsentEntries(wanted, &attempt());
+}
+
+void OrderedCommit::Add(const Write& write, v1::RetryRecord counts, bool is_unseen, bool is_named) {
+  const v1::WriteStatement& statement = write.statement;
+  const uint32_t level = context_.Map()->feature_level();
+  const std::vector<std::string>& key_paths = context_.collection->pattern.paths();
+  const bool checks_id = is_unseen && !context_.caller->waivers().equal_ids &&
+                         (key_paths.size() > 1 || key_paths[0] != "_id") && level >= kVersion02Level;
+  *counts.mutable_id() = context_.RetryOf(statement);
+  if (write.inserts()) counts.set_inserted(1);
+  counts.set_checksum(statement.checksum());
+  counts.set_follows(statement.follows());
+  counts.set_of_one(!statement.of_many() && level >= kVersion03Level);
+  ordered_.push_back({statement.shard_key(), statement.id(), is_unseen ? statement.update() : std::string_view(),
+                      counts.SerializeAsString(), checks_id, is_named});
+}
+
+void OrderedCommit::GiveUp() {
+  own_.GiveUp(Aborted("the statements run one after the other"));
+}
+
+Task<absl::StatusOr<bool>> OrderedCommit::Commit() {
+  if (ordered_.empty()) {
+    own_.GiveUp(Aborted("no statement has found a document"));
+    co_return true;
+  }
+  own_.MoveOutcome(ordered_[0].shard_key, ordered_[0].id);
+  // All times then lie in the lane of the shard that commits.
+  const auto map = context_.Map();
+  const uint32_t time_step = map->feature_level() >= kVersion03Level ? TimeLane::StepFor(map->shards().size()) : 0;
+  const auto set_order = [&](WriteSet& changes) {
+    if (context_.first_open && map->feature_level() >= kVersion03Level)
+      changes.NoteFirstOpen(context_.session, *context_.first_open);
+    return changes.SetOrder(context_.collection->id, BatchOf(own_.place().transaction()), time_step,
+                            std::move(ordered_));
+  };
+  if (!attempt().WithChanges(set_order)) {
+    own_.GiveUp(Aborted("two statements have the same document"));
+    co_return false;
+  }
+  Counts outcome = co_await own_.Commit(v1::RetryRecord());
+  if (own_.is_in_doubt()) {
+    outcome = co_await own_.Settle(own_.place());
+    if (!outcome.ok()) co_return outcome.status();
+  }
+  co_return StatusOfOutcome(outcome).ok();
+}
 
 size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> lane) {
   constexpr size_t kCommittedBytes = 4 << 20;
@@ -141,59 +210,26 @@ size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> 
 
 Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::span<Write* const> writes,
                                               bool expects_entries) {
-  v1::RecoveryToken token;
-  *token.mutable_transaction() = context.environment->session->Take(1);
-  token.set_time(HybridSpan(context.HybridPresent()));
-  token.set_collection_id(context.collection->id.value());
-  token.mutable_primary()->set_shard_key(writes[0]->statement.shard_key());
-  token.mutable_primary()->set_id(writes[0]->statement.id());
-  const bool inserts = writes[0]->inserts() && !expects_entries;
-  OwnTransaction own(context, token);
-  // Inserts read nothing, so they need no snapshot.
-  const uint64_t time = inserts ? token.time() : 0;
-  co_await own.Begin(OwnTransaction::Claims::kNowhere, time);
-  const WriteContext& inside = own.inside();
+  const bool are_unseen = writes[0]->inserts() && !expects_entries;
+  OrderedCommit commit(context);
+  co_await commit.Begin(/*reads=*/!are_unseen);
   AllCounts counts(writes.size());
-  bool has_all = inserts && AddEntriesOfInserts(context, writes, &own.attempt());
-  if (!inserts) has_all = co_await Evaluate(inside, writes, &counts);
+  bool has_all = false;
+  if (are_unseen) {
+    std::vector<WantedEntry> wanted;
+    const auto adds = [&](const Write* write) { return AddWantedEntriesOfInsert(context, write->statement, &wanted); };
+    has_all = std::ranges::all_of(writes, adds) && commit.AddEntries(wanted);
+  } else {
+    has_all = co_await commit.Evaluate(writes, &counts, /*may_miss=*/false);
+  }
   if (!has_all) {
-    own.GiveUp(Aborted("the statements run one after the other"));
+    commit.GiveUp();
     co_return AllCounts();
   }
-  const std::vector<std::string>& key_paths = context.collection->pattern.paths();
-  const bool checks_ids = inserts && !context.caller->waivers().equal_ids &&
-                          (key_paths.size() > 1 || key_paths[0] != "_id") &&
-                          context.Map()->feature_level() >= kVersion02Level;
-  std::vector<WriteSet::OrderedWrite> ordered;
-  for (size_t i = 0; i < writes.size(); ++i) {
-    const v1::WriteStatement& statement = writes[i]->statement;
-    v1::RetryRecord record = counts[i];
-    *record.mutable_id() = context.RetryOf(statement);
-    if (writes[i]->inserts()) record.set_inserted(1);
-    record.set_checksum(statement.checksum());
-    record.set_follows(statement.follows());
-    record.set_of_one(!statement.of_many() && context.Map()->feature_level() >= kVersion03Level);
-    ordered.push_back({statement.shard_key(), statement.id(), inserts ? statement.update() : std::string_view(),
-                       record.SerializeAsString(), checks_ids, !statement.of_many()});
-  }
-  // All times then lie in the lane of the shard that commits.
-  const auto map = context.Map();
-  const uint32_t time_step = map->feature_level() >= kVersion03Level ? TimeLane::StepFor(map->shards().size()) : 0;
-  const auto set_order = [&](WriteSet& changes) {
-    if (context.first_open && map->feature_level() >= kVersion03Level)
-      changes.NoteFirstOpen(context.session, *context.first_open);
-    return changes.SetOrder(context.collection->id, BatchOf(token.transaction()), time_step, std::move(ordered));
-  };
-  if (!own.attempt().WithChanges(set_order)) {
-    own.GiveUp(Aborted("two statements have the same document"));
-    co_return AllCounts();
-  }
-  Counts outcome = co_await own.Commit(v1::RetryRecord());
-  if (own.is_in_doubt()) {
-    outcome = co_await own.Settle(token);
-    if (!outcome.ok()) co_return outcome.status();
-  }
-  co_return StatusOfOutcome(outcome).ok() ? std::move(counts) : AllCounts();
+  for (size_t i = 0; i < writes.size(); ++i)
+    commit.Add(*writes[i], counts[i], are_unseen, /*is_named=*/!writes[i]->statement.of_many());
+  TERRANE_CO_ASSIGN_OR_RETURN(const bool has_passed, co_await commit.Commit());
+  co_return has_passed ? std::move(counts) : AllCounts();
 }
 
 }  // namespace terrane::proxy

@@ -15,6 +15,8 @@
 #include <span>
 #include <vector>
 
+#include "proxy/global/values.h"
+#include "proxy/write/own_transaction.h"
 #include "proxy/write/shard_write.h"
 
 namespace terrane::proxy {
@@ -39,6 +41,42 @@ class CommitSize {
 
  private:
   size_t most_ = SIZE_MAX;
+};
+
+// Timestamps ascend in the order of the statements only if one shard follows the other.
+bool MayTakeTimestamps(const WriteContext& context, const v1::WriteStatement& statement);
+// For all global indexes. False: the document cannot be indexed, or a commit would have too many entries.
+bool AddWantedEntriesOfInsert(const WriteContext& context, const v1::WriteStatement& insert,
+                              std::vector<WantedEntry>* wanted);
+
+// The steps of such a commit. It ends with GiveUp or Commit. The context must outlive it.
+class OrderedCommit {
+ public:
+  explicit OrderedCommit(const WriteContext& context);
+
+  // `reads`: false if it has only unseen inserts.
+  Task<bool> Begin(bool reads);
+  // Its snapshot then has all acknowledged writes. A miss needs that, because no commit checks it.
+  Task<bool> BeginWithAllWrites();
+  const WriteContext& inside() const { return own_.inside(); }
+  Transaction& attempt() const { return own_.attempt(); }
+
+  // Lets the shards compute the changes, chunk by chunk. False: a statement has failed, or has found nothing and must not.
+  Task<bool> Evaluate(std::span<Write* const> writes, std::vector<v1::RetryRecord>* counts, bool may_miss);
+  // For unseen inserts. The commit fails if one of them exists. False: it has one already.
+  bool AddEntries(std::span<const WantedEntry> wanted);
+  // In the order of the statements. `is_unseen`: an insert that was not evaluated. `is_named`: as in v1::Change. The write must
+  // live until Commit.
+  void Add(const Write& write, v1::RetryRecord counts, bool is_unseen, bool is_named);
+
+  void GiveUp();
+  // Returns whether the statements have taken effect, or an error if that is unknown.
+  Task<absl::StatusOr<bool>> Commit();
+
+ private:
+  const WriteContext& context_;
+  OwnTransaction own_;
+  std::vector<WriteSet::OrderedWrite> ordered_;
 };
 
 // Returns the counts of each statement, nothing if none has taken effect, or an error if that is unknown.

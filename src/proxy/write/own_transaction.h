@@ -29,7 +29,17 @@ class OwnTransaction {
   }
 
   // For a search: with clocks far apart, the time of the first shard could hide a match on another one.
-  void AskShardsForTimes() { is_fresh_ = true; }
+  // With `skips_unchanged`, a driver's write leaves a document alone that it does not change, and no retry record.
+  void AskShardsForTimes(bool skips_unchanged = true) {
+    is_fresh_ = true;
+    skips_unchanged_ = skips_unchanged;
+  }
+  // For an attempt that has only read so far.
+  void MoveOutcome(std::string_view shard_key, std::string_view id) {
+    place_.mutable_primary()->mutable_shard_key()->assign(shard_key);
+    place_.mutable_primary()->mutable_id()->assign(id);
+    attempt_->SetPrimary(CollectionId(place_.collection_id()), place_.primary());
+  }
 
   // Where an attempt claims the documents that the one before has lost. A search may begin at another shard than theirs.
   enum class Claims { kNowhere, kAtFirstShard, kWhereLost };
@@ -39,7 +49,7 @@ class OwnTransaction {
     if (claims != Claims::kNowhere && attempt_ != nullptr) attempt_->PassOnClaims(&options);
     if (claims != Claims::kWhereLost) options.contested.reset();
     // No commit checks such a document, so it must have been read in a snapshot that has all acknowledged writes.
-    options.skips_unchanged = is_fresh_ && call_.waivers().unchanged_locks;
+    options.skips_unchanged = skips_unchanged_ && call_.waivers().unchanged_locks;
     options.is_fresh = is_fresh_ || options.contested;  // that shard then chooses the time
     has_claims_ = !options.claims.empty();
     attempt_ = environment_.transactions->Unlisted(std::move(options));
@@ -99,12 +109,13 @@ class OwnTransaction {
   const frames::Call& caller_;
   const frames::Call call_;  // other statements of a list use the client's call meanwhile
   WriteContext inside_;
-  const v1::RecoveryToken place_;
+  v1::RecoveryToken place_;
   rpc::Backoff backoff_;
   std::shared_ptr<Transaction> attempt_;
   bool is_in_doubt_ = false;
   bool has_claims_ = false;
   bool is_fresh_ = false;
+  bool skips_unchanged_ = false;
 };
 
 }  // namespace terrane::proxy

@@ -97,7 +97,9 @@ Way WayOf(const WriteRouting& routing, const Write& write) {
   const bool is_whole = collection.unsharded || (collection.spread && chunk != nullptr && chunk->range == KeyRange());
   if (!is_whole && write.value) return Way::kByValue;
   const bool allows_keyless = !is_whole && (collection.spread || (!collection.needs_key && !routing.has_writer));
-  if (allows_keyless && (statement.upsert() || (may_meet_others && routing.is_repeatable))) return Way::kKeyless;
+  const bool may_be_sent_twice = !is_whole && may_meet_others && routing.is_repeatable;
+  const bool has_tickets = routing.map.feature_level() >= kVersion03Level;
+  if (statement.upsert() ? allows_keyless : may_be_sent_twice && (allows_keyless || has_tickets)) return Way::kKeyless;
   const bool fits = chunk == nullptr || routing::LiesIn(statement, chunk->range);
   if (statement.upsert()) return fits && is_whole ? Way::kOneChunk : Way::kNowhere;
   // After a resharding, the record of an earlier attempt may lie in any chunk.

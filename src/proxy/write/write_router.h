@@ -22,7 +22,7 @@ enum class Way : uint8_t {
   kOneChunk,    // its shard does all. It may share a request with others
   kFirstMatch,  // several chunks are asked for their first match
   kAllMatches,  // page by page, on all shards at once
-  kKeyless,     // a transaction of the proxy's own, so that two attempts cannot choose two documents
+  kKeyless,     // as kFirstMatch, but two attempts cannot choose two documents, and it may insert
   kByValue,     // the entry of a global index says where its document is
   kNowhere,     // an upsert for which no shard can decide
 };

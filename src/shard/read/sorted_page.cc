@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "common/base/status.h"
+#include "document/builder.h"
 #include "shard/read/copy_schema.h"
 #include "shard/read/page_documents.h"
 #include "shard/read/read_path.h"
@@ -84,6 +85,7 @@ absl::StatusOr<bool> FillSortedPage(const v1::ShardSortedRequest& request, const
   const int64_t page_bytes = PageBytes(request.page_bytes());
   bool has_enough = false;
   std::string projected;
+  const std::string nothing = document::Builder().Finish();
   for (int64_t documents = 0;;) {
     TERRANE_ASSIGN_OR_RETURN(const bool found, search->Next());
     if (!found) return has_enough;
@@ -91,16 +93,23 @@ absl::StatusOr<bool> FillSortedPage(const v1::ShardSortedRequest& request, const
       response->set_skipped(response->skipped() + 1);
       continue;
     }
-    TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
-    if (document.empty()) continue;
-    TERRANE_ASSIGN_OR_RETURN(const std::string_view added,
-                             Project(projection, document, search->plans().query.filter, &evaluation, &projected));
+    const bool has_sorted = !search->has_order() || (search->chosen() != nullptr && search->chosen()->sorts);
+    // A sort would run again for the documents.
+    if (documents == 0) response->set_only_places(request.only_places() > 0 && !has_sorted);
+    std::string_view added = nothing;
+    if (!response->only_places()) {
+      TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search->Document());
+      if (document.empty()) continue;
+      TERRANE_ASSIGN_OR_RETURN(added,
+                               Project(projection, document, search->plans().query.filter, &evaluation, &projected));
+    }
     AddToPage(added, page_bytes, response->mutable_packed());
     AddPlace(search->match().place, response);
-    has_enough = response->skipped() + ++documents == request.limit();
+    ++documents;
+    has_enough = response->skipped() + documents == request.limit() ||
+                 (response->only_places() && documents == request.only_places());
     const int64_t bytes =
         std::ssize(response->packed()) + std::ssize(response->places()) + kBytesBesidePlace * documents;
-    const bool has_sorted = !search->has_order() || (search->chosen() != nullptr && search->chosen()->sorts);
     if (has_enough || bytes >= (has_sorted ? PageBytes(kPagesOfWholeSort * page_bytes) : page_bytes)) search->EndPage();
   }
 }

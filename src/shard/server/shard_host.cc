@@ -53,6 +53,7 @@ absl::StatusOr<std::unique_ptr<ShardHost>> ShardHost::Open(Options options) {
   core.latches = host->latches_.get();
   core.early_writes = &host->early_writes_;
   core.sessions = &host->sessions_;
+  core.attempts = &host->attempts_;
   core.writes_on_loops = &host->writes_on_loops_;
   core.counts = &host->counts_;
   core.retry_lifetime = host->options_.retry_lifetime;

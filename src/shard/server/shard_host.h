@@ -6,8 +6,10 @@
 #include <memory>
 #include <string>
 
+#include "absl/hash/hash.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
+#include "common/base/random.h"
 #include "common/limits/retry_limits.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/timer.h"
@@ -16,6 +18,7 @@
 #include "shard/read/read_path.h"
 #include "shard/write/write_brake.h"
 #include "shard/write/write_path.h"
+#include "shard/write_attempts.h"
 #include "storage/store.h"
 
 namespace terrane::shard {
@@ -84,6 +87,7 @@ class ShardHost {
   std::unique_ptr<Latches> latches_;
   EarlyWrites early_writes_{[this] { HurryLog(); }};
   OpenSessions sessions_;
+  WriteAttempts attempts_{absl::HashOf(NewUniqueBytes()) / 2};
   Core core_;
   std::unique_ptr<ReadPath> reads_;
   std::unique_ptr<WritePath> writes_;

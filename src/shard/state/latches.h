@@ -32,6 +32,10 @@ LatchName IdLatch(CollectionId collection, std::string_view id);
 // `among`: the shard key in which a write chooses, or its filter if it chooses in the whole collection.
 LatchName SelectionLatch(CopyId copy, std::string_view among);
 LatchName StatementLatch(CopyId copy, std::string_view session, int64_t statement);
+// For all attempts of a write without the shard key, in any copy. Nothing acquires it, but a prepared commit locks it.
+inline LatchName AttemptsLatch(std::string_view session, int64_t statement) {
+  return StatementLatch(CopyId(), session, statement);
+}
 // Each name is this plus a number that is the same in all copies.
 uint64_t PartOfCopy(CopyId copy);
 

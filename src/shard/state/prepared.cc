@@ -40,6 +40,9 @@ Prepared::Prepared(v1::PreparedRecord record) : record_(std::move(record)), byte
     for (const v1::Change& change : part.changes()) {
       documents_.push_back(DocumentLatch(CopyId(part.copy_id()), change.shard_key(), change.id()));
       if (change.new_id()) documents_.push_back(IdLatch(CollectionId(part.collection_id()), change.id()));
+      if (v1::RetryRecord first;
+          change.added() && change.batch() == 0 && !change.retry().empty() && first.ParseFromString(change.retry()))
+        documents_.push_back(AttemptsLatch(first.id().session(), first.id().statement()));
       keys_.emplace_back(CopyId(part.copy_id()), change.shard_key());
     }
   }

@@ -77,7 +77,7 @@ class CommitOperation : public TransactionWrite {
     }
     if (request_.of_session() && core_.applier->refused_commits().Has(request_.transaction()))
       return rpc::SnapshotUnavailable("another proxy has been asked for the outcome before the commit arrived");
-    TERRANE_RETURN_IF_ERROR(CheckParts());
+    TERRANE_RETURN_IF_ERROR(CheckParts(ground.term, request_.lacks_tickets()));
     const bool has_prepared = request_.outcome().has_prepared();
     if (has_prepared) TERRANE_RETURN_IF_ERROR(AdmitPrepared(*ground.view));
     *response_.mutable_outcome() = request_.outcome();

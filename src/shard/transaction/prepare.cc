@@ -24,6 +24,7 @@ class PrepareOperation : public TransactionWrite {
                          {request->entry().transaction(), request->time(), request->entry().parts(), true},
                          std::move(done)),
         entry_(request->entry()),
+        lacks_tickets_(request->lacks_tickets()),
         response_(*response) {}
 
   void Start() {
@@ -49,7 +50,7 @@ class PrepareOperation : public TransactionWrite {
     }
     if (IsOneOfSeveralPieces(entry_) && !core_.proposer->Knows(kVersion02Level)) return LevelIsComing();
     TERRANE_RETURN_IF_ERROR(CheckYoung());
-    TERRANE_RETURN_IF_ERROR(CheckParts());
+    TERRANE_RETURN_IF_ERROR(CheckParts(ground.term, lacks_tickets_));
     // A fence waits for the earlier pieces anyway.
     if (entry_.piece() == 0 && core_.transactions->closures().AwaitsFence(entry_, core_.clock->Now()))
       return rpc::ChunkMoving();
@@ -69,6 +70,7 @@ class PrepareOperation : public TransactionWrite {
   }
 
   const v1::PrepareEntry& entry_;
+  const bool lacks_tickets_;
   v1::ShardPrepareResponse& response_;
 };
 

@@ -6,6 +6,7 @@
 #include "common/limits/transaction_limits.h"
 #include "migration/ownership/session_marks.h"
 #include "net/rpc/transaction_errors.h"
+#include "shard/attempt_gate.h"
 #include "shard/read/copy_schema.h"
 #include "shard/state/entry_level.h"
 #include "shard/write/document_check.h"
@@ -82,7 +83,10 @@ absl::Status TransactionWrite::CheckYoung() const {
   return rpc::SnapshotUnavailable(StrCat("the transaction began more than ", kTransactionLifetime.count(), " s ago"));
 }
 
-absl::Status TransactionWrite::CheckParts() const {
+absl::Status TransactionWrite::CheckParts(Term term, bool lacks_tickets) {
+  // Another attempt may be a plain write by now, which does not look at this one's outcome.
+  if (lacks_tickets && !changes_.parts.empty() && core_.proposer->Knows(kVersion03Level))
+    return rpc::WriteConflict("the upgrade was finished during the write");
   if (AreOrderedWrites(changes_.parts) &&
       WallOfHybrid(changes_.time) > std::max(core_.clock->Wall(), core_.proposer->LogWall()) + HybridClock::kMaxAhead)
     return rpc::SnapshotUnavailable("the clock of the proxy is ahead");
@@ -90,6 +94,10 @@ absl::Status TransactionWrite::CheckParts() const {
     TERRANE_RETURN_IF_ERROR(CheckPart(part));
     if (!new_ids_.empty()) TERRANE_RETURN_IF_ERROR(CheckNewIds(part));
     if (HasNewValidator(part)) TERRANE_RETURN_IF_ERROR(ValidateAgain(part));
+    if (!part.has_tickets() || part.changes().empty()) continue;
+    writing_ = BeginWriteOfAttempt(core_, part.tickets(), term, CopyId(part.copy_id()), Token(part.token()),
+                                   part.changes(0).shard_key());
+    if (writing_ == nullptr) return rpc::WriteConflict("another attempt of the write may have searched meanwhile");
   }
   return absl::OkStatus();
 }
@@ -213,6 +221,7 @@ TransactionWrite::Parts TransactionWrite::LoggedParts() const {
     part.clear_validated_revision();
     part.clear_entries_revision();
     part.clear_first_open();
+    part.clear_tickets();
   }
   if (!AreOrderedWrites(parts)) return parts;
   v1::RetryRecord expiry;

@@ -7,6 +7,7 @@
 
 #include "shard/transaction/transaction_path.h"
 #include "shard/write/write_operation.h"
+#include "shard/write_attempts.h"
 
 namespace terrane::shard {
 
@@ -32,7 +33,8 @@ class TransactionWrite : public WriteOperation {
 
   // A message that was lost for long must not pass after "aborted" has expired.
   absl::Status CheckYoung() const;
-  absl::Status CheckParts() const;
+  // `term`: that in which they are proposed. `lacks_tickets`: as in ShardCommitRequest.
+  absl::Status CheckParts(Term term, bool lacks_tickets);
   // The parts as they are logged.
   Parts LoggedParts() const;
   // Turns the refusal of a write into that of a transaction.
@@ -58,6 +60,7 @@ class TransactionWrite : public WriteOperation {
   std::vector<LatchName> latches_;
   std::vector<LatchName> deleted_;  // sorted, like the next one
   std::vector<LatchName> new_ids_;
+  std::shared_ptr<WriteAttempts::Writing> writing_;
 };
 
 // The proxy has heard of a feature level before this shard. After this answer, it tries again.

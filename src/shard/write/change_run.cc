@@ -10,6 +10,7 @@
 #include "migration/ownership/session_marks.h"
 #include "net/rpc/status.h"
 #include "net/rpc/transaction_errors.h"
+#include "shard/attempt_gate.h"
 #include "shard/state/carried_retries.h"
 #include "shard/state/unique_check.h"
 #include "shard/transaction/transaction_path.h"
@@ -91,6 +92,7 @@ void Target::ClearResult() {
   entry.reset();
   time = 0;
   taken.clear();
+  writing = nullptr;
   if (is_settled) return;
   is_repeated = false;
   error = absl::OkStatus();
@@ -206,7 +208,8 @@ absl::StatusOr<ChangeRun::Proposal> ChangeRun::Draft(std::span<Target> targets, 
   const std::shared_ptr<const IndexesOfCopy> schema = core_.applier->IndexesOf(copy());
   Drafting drafting{.draft = ChangeDraft({NewEntry(), schema, request_.ordered(), call_.statement != nullptr}),
                     .misses = {},
-                    .schema = schema};
+                    .schema = schema,
+                    .term = ground.term};
   if (call_.statement != nullptr) call_.statement->NoteEntries(schema == nullptr ? 0 : schema->schema_revision);
   for (const Target& target : targets) {
     if (MayBringNewId(target)) drafting.latched_ids.push_back(target.place.second);
@@ -289,6 +292,11 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
                                       v1::ErrorDetail::RECORDS_ELSEWHERE);
       return true;
     }
+  }
+  if (target->statement->has_tickets()) {
+    target->writing = BeginWriteOfAttempt(core_, target->statement->tickets(), drafting->term, copy(),
+                                          Token(route_.token()), shard_key);
+    if (target->writing == nullptr) return true;
   }
 
   std::optional<std::string> stored;

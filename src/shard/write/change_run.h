@@ -14,6 +14,7 @@
 #include "shard/write/modification.h"
 #include "shard/write/waiting_groups.h"
 #include "shard/write/write_operation.h"
+#include "shard/write_attempts.h"
 
 namespace terrane::shard {
 
@@ -45,7 +46,8 @@ struct Target {
   uint64_t time = 0;            // of the last change of its request
   absl::Status error;
   terrane::v1::RetryRecord counts;
-  std::vector<terrane::v1::GlobalValue> taken;  // in a transaction
+  std::vector<terrane::v1::GlobalValue> taken;      // in a transaction
+  std::shared_ptr<WriteAttempts::Writing> writing;  // for a statement with tickets
 
   void ClearResult();
   // Takes the result from the retry record of an earlier attempt.
@@ -86,6 +88,7 @@ class ChangeRun : public WriteOperation {
     LatchName passed = 0;               // the last document that no open transaction has locked
     LatchName locked = 0;               // what the last statement must wait for; 0: nothing
     std::shared_ptr<const IndexesOfCopy> schema{};
+    Term term{};
     bool has_taken = false;                       // a value of a global index
     std::vector<std::string_view> latched_ids{};  // sorted; those that may be new
     std::optional<IdHolders> holders{};           // from the first new `_id` on
