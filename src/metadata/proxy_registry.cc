@@ -20,13 +20,27 @@ std::string HostOfPeer(const std::string& peer) {
 
 }  // namespace
 
-void ProxyRegistry::Confirm(const std::string& watcher, uint64_t revision) {
-  if (watcher.empty()) return;  // only a ping
+void ProxyRegistry::Confirm(const v1::ConfirmRoutesRequest& request, MonotonicTime now) {
+  constexpr std::chrono::milliseconds kLongestKeep = std::chrono::hours(24);
   MutexLock lock(mutex_);
+  std::erase_if(old_reads_, [&](const auto& read) { return now - read.second > kLongestKeep; });
+  for (const auto& [collection, ms_ago] : request.old_reads()) {
+    const MonotonicTime read = now - std::chrono::milliseconds(std::clamp<int64_t>(ms_ago, 0, kLongestKeep.count()));
+    MonotonicTime& last = old_reads_.try_emplace(collection, read).first->second;
+    last = std::max(last, read);
+  }
+  if (request.watcher().empty()) return;  // only a ping
+  if (request.has_transactions()) with_transactions_ = std::max(with_transactions_, request.revision());
   for (auto& [stream, proxy] : proxies_) {
-    if (proxy.watcher == watcher) proxy.revision = std::max(proxy.revision, revision);
+    if (proxy.watcher == request.watcher()) proxy.revision = std::max(proxy.revision, request.revision());
   }
   changed_.notify_all();
+}
+
+std::optional<MonotonicTime> ProxyRegistry::LastOldRead(uint32_t collection) const {
+  MutexLock lock(mutex_);
+  const auto read = old_reads_.find(collection);
+  return read == old_reads_.end() ? std::nullopt : std::optional(read->second);
 }
 
 std::vector<std::string> ProxyRegistry::AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience) {

@@ -3,11 +3,14 @@
 
 #include <chrono>
 #include <map>
+#include <optional>
 #include <string>
 #include <vector>
 
+#include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "terrane/v1/cluster.pb.h"
+#include "terrane/v1/metadata.pb.h"
 
 namespace terrane::metadata {
 
@@ -24,7 +27,14 @@ class ProxyRegistry {
     proxies_.erase(stream);
     changed_.notify_all();
   }
-  void Confirm(const std::string& watcher, uint64_t revision);
+  void Confirm(const v1::ConfirmRoutesRequest& request, MonotonicTime now);
+  // Whether a proxy has said of this revision that its switch would abort open transactions.
+  bool HasTransactionsAt(uint64_t revision) const {
+    MutexLock lock(mutex_);
+    return with_transactions_ >= revision;
+  }
+  // When a cursor has last read the old documents of a resharded collection. nullopt: no proxy has told of one.
+  std::optional<MonotonicTime> LastOldRead(uint32_t collection) const;
   // Blocks until all connected proxies know the change of collections that has this revision, at most for `patience`.
   // Returns the endpoints of those that may not know it.
   std::vector<std::string> AwaitConfirmations(uint64_t revision, std::chrono::nanoseconds patience);
@@ -40,6 +50,8 @@ class ProxyRegistry {
   mutable Mutex mutex_;
   ConditionVariable changed_;
   std::map<const void*, Proxy> proxies_ ABSL_GUARDED_BY(mutex_);  // by their stream of routes
+  uint64_t with_transactions_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::map<uint32_t, MonotonicTime> old_reads_ ABSL_GUARDED_BY(mutex_);
 };
 
 // What a proxy says about itself in its request for routes. `peer` is the address from which it is connected, as gRPC

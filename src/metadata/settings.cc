@@ -13,6 +13,7 @@
 #include "metadata/balancer/policy.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/node_planner/policy.h"
+#include "metadata/reshard/reshard_plan.h"
 #include "migration/coordinator.h"
 #include "migration/stages.h"
 
@@ -173,6 +174,8 @@ const std::vector<Setting>& Settings() {
        CheckRegions},
       {node_planner::kVotingRegionsSetting, "",
        "The regions for voters. Empty: all; but not those with non-voters, if three others remain.", CheckRegions},
+      {kTransactionWaitSetting, StrCat(kUsualTransactionWait.count()),
+       "For how many seconds a resharding tries to switch between transactions, 0 to 86400.", CheckNumber<0, 86'400>},
       {"restore.unfinished", "", "The backup that terrane restore has begun to bring in.",
        [](const std::string&) { return absl::OkStatus(); }, /*hidden=*/true},
       {kCertificatesSetting, kAnyCertificates,

@@ -13,6 +13,7 @@ namespace terrane::tools {
 std::string PlanSummary(const v1::PlacementPlan& plan) {
   std::vector<std::string> parts;
   if (plan.spreads() > 0) parts.push_back(Plural(plan.spreads(), "collection") + " to spread");
+  if (plan.unspreads() > 0) parts.push_back(Plural(plan.unspreads(), "spread") + " to take back");
   if (plan.moves() > 0) parts.push_back(StrCat(Plural(plan.moves(), "move"), " of ", FormatBytes(plan.move_bytes())));
   if (plan.splits() > 0) parts.push_back(Plural(plan.splits(), "split") + ", after which more may move");
   if (plan.merges() > 0) parts.push_back(Plural(plan.merges(), "merge"));
@@ -52,7 +53,7 @@ std::vector<std::string> StepLines(const v1::PlacementPlan& plan, int most) {
     lines.push_back("  " + plan.steps(i).text());
     for (const std::string& cost : plan.steps(i).costs()) lines.push_back("    " + EscapeControls(cost));
   }
-  const int64_t more = plan.moves() + plan.splits() + plan.merges() + plan.spreads() - shown;
+  const int64_t more = plan.moves() + plan.splits() + plan.merges() + plan.spreads() + plan.unspreads() - shown;
   if (more > 0) lines.push_back(StrCat("  and ", Count(more), " more"));
   return lines;
 }

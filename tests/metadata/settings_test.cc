@@ -7,17 +7,17 @@ namespace {
 
 TEST(SettingsTest, ListsAllSettingsWithTheirCurrentValues) {
   const std::vector<v1::SettingInfo> unset = DescribeSettings({});
-  ASSERT_EQ(unset.size(), 41u);
+  ASSERT_EQ(unset.size(), 42u);
   EXPECT_EQ(unset[32].name(), "migration.moves_per_shard");
   EXPECT_EQ(unset[32].value(), "4");
   EXPECT_EQ(unset[32].default_value(), "4");
   EXPECT_NE(unset[32].description(), "");
   const std::vector<v1::SettingInfo> set =
       DescribeSettings({{"migration.moves_per_shard", "2"}, {"test.pause_at", "copying"}});
-  ASSERT_EQ(set.size(), 42u);
+  ASSERT_EQ(set.size(), 43u);
   EXPECT_EQ(set[32].value(), "2");
   EXPECT_EQ(set[32].default_value(), "4");
-  EXPECT_EQ(set[41].value(), "copying");
+  EXPECT_EQ(set[42].value(), "copying");
 }
 
 TEST(SettingsTest, WhatIsWrongIsNamed) {

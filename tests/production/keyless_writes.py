@@ -102,7 +102,7 @@ def grpc_retries_change_one_document(site: Site) -> None:
     assert sorted(number for job in jobs.find() for number in job.get("writes", [])) == list(range(300))
 
 
-def _random_bulk(rng: random.Random, ids: Iterator[int]) -> dict[str, Any]:
+def _random_bulk(rng: random.Random, ids: Iterator[float]) -> dict[str, Any]:
     def named() -> dict[str, Any]:
         return {"sku": rng.randrange(60), **({"n": {"$lt": 3}} if rng.random() < 0.05 else {})}
 
@@ -152,11 +152,12 @@ def bulks_by_value_need_few_syncs(site: Site) -> None:
     cluster, app = three_parts(site, "sku")
     app.t.insert_many({"_id": n, "sku": n} for n in range(IDS))
     upserts = [{"q": {"sku": n * 2}, "u": {"$set": {"price": 1}, "$currentDate": {"at": True}}, "upsert": True} for n in range(IDS)]
-    for ordered, (bulk, changed) in zip(itertools.cycle((False, True)), (
-            ({"insert": "t", "documents": [{"sku": -1 - n if n % 10 else n} for n in range(IDS)]}, IDS * 9 // 10),
-            ({"update": "t", "updates": upserts}, IDS),
-            ({"delete": "t", "deletes": [{"q": {"sku": n * 3}, "limit": 1} for n in range(IDS)]}, IDS // 2),
-            ({"update": "t", "updates": upserts}, IDS))):
+    bulks: list[tuple[dict[str, Any], int]] = [
+        ({"insert": "t", "documents": [{"sku": -1 - n if n % 10 else n} for n in range(IDS)]}, IDS * 9 // 10),
+        ({"update": "t", "updates": upserts}, IDS),
+        ({"delete": "t", "deletes": [{"q": {"sku": n * 3}, "limit": 1} for n in range(IDS)]}, IDS // 2),
+        ({"update": "t", "updates": upserts}, IDS)]
+    for ordered, (bulk, changed) in zip(itertools.cycle((False, True)), bulks):
         replies = []
         syncs = syncs_of(cluster, lambda: replies.append(app.command({**bulk, "ordered": ordered})))
         assert replies[0]["n"] == changed and syncs < IDS / 5, (next(iter(bulk)), replies[0]["n"], syncs)

@@ -81,6 +81,7 @@ import patterns
 import pipeline_limits
 import placement
 import queries
+import quiet_reshardings
 import reads
 import recovery
 import refusals
@@ -264,7 +265,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
     "RemovalOfAShardWaitsForASlowBackup": archives.removal_of_a_shard_waits_for_a_slow_backup,
     "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
-    "TakesANewBaseAfterAResharding": archives.takes_a_new_base_after_a_resharding,
+    "ReshardingSparesTransactions": quiet_reshardings.spare_transactions,
+    "ReshardingFollowsIndexesAndNames": quiet_reshardings.follow_indexes_and_names,
+    "ReshardingSparesCursorsAndMerges": quiet_reshardings.spare_cursors_and_merges,
     "TakesANewBaseWhenAFileIsMissing": archives.takes_a_new_base_when_a_file_is_missing,
     "KeepsBackupsOfFormat1": archives.keeps_format_1,
     "RecoversFromOneOfThreeDisks": recovery.recovers_from_one_of_three_disks,
@@ -282,6 +285,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ProxiesKeepEachOthersChanges": rivals.proxies_keep_each_others_changes,
     "GrowsToSixNodesWithoutLosingACopy": placement.grows_to_six_nodes_without_losing_a_copy,
     "BalancerSpreadsALargeCollection": spreading.balancer_spreads_a_large_collection,
+    "BalancerSpreadsWhatPaysAndTakesItBack": spreading.balancer_spreads_what_pays_and_takes_it_back,
+    "OutKeepsASpread": spreading.out_keeps_a_spread,
     "SpreadsACollectionByHand": spreading.spreads_a_collection_by_hand,
     "RestoreFollowsTheTagsOfTheTarget": placement.restore_follows_the_tags_of_the_target,
     "AsksBeforeAChunkLeavesItsZone": placement.asks_before_a_chunk_leaves_its_zone,

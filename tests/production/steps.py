@@ -173,6 +173,7 @@ def check_other_clients_win(shop: Any, beside: Any) -> None:
 
 def check_aborts_leave_nothing_to_others(cluster: Cluster, shop: Any, beside: Any) -> None:
     shop.create_collection("spread")
+    cluster.run("settings", "set", "resharding.transaction_wait_seconds", "0")
     with shop.client.start_session() as session:
         session.start_transaction()
         shop.spread.create_index("mail", unique=True, session=session)

@@ -30,7 +30,7 @@ class OpenTransactionsTest : public ::testing::Test {
   terrane::testing::ManualTimer time_;
   routing::RouteTable table_;
   const CallEnvironment calls_{.table = &table_, .clock = &time_, .timer = &time_};
-  const StatementEnvironment environment_{.calls = &calls_};
+  const StatementEnvironment environment_{.calls = &calls_, .transactions = &transactions_};
   Transactions transactions_{&environment_, 1 << 20, {}};
 };
 

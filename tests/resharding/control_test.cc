@@ -36,9 +36,7 @@ TEST_F(ReshardTest, ServesAsBeforeWhenCancelledDuringTheSwitch) {
   Fill(500, {"--chunks", "4"});
   BeginAndHold();
   for (const std::vector<std::string>& command : std::vector<std::vector<std::string>>{
-           {"index", "create", kItems, R"({"n": 1})"},
            {"chunk", "split", kItems, "--key", "-inf"},
-           {"collection", "rename", kItems, "test.other"},
            {"chunk", "move", kItems, "--key", "-inf", "--to", Chunks(kItems)[0].shard() == "s1" ? "s2" : "s1"},
            {"collection", "reshard", kItems, "--shard-key", R"({"n": 1})"}}) {
     EXPECT_THAT(Refusal(command), HasSubstr("is being resharded"));

@@ -134,8 +134,8 @@ class Rules {
 
   void AddPlacement() {
     // Their answers show shard keys of all databases.
-    Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest>(kSeesStatus, Kind::kLook, "",
-                                                                             Need::Kind::kOne);
+    Add<v1::GetPlanRequest, v1::ExplainChunkRequest, v1::ListHistoryRequest, v1::PlanArrivalRequest>(
+        kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
     Add<v1::MergeChunksRequest, v1::PinChunkRequest, v1::SetZoneRequest>(action::kMoveChunk, Kind::kCommand,
                                                                          "collection");
     Add<v1::ConfigureBalancingRequest>(action::kMoveChunk, Kind::kCommand, "collection");

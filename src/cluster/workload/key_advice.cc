@@ -9,9 +9,9 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "cluster/workload/filter_shape.h"
+#include "cluster/workload/reach.h"
 #include "common/base/strings.h"
 #include "document/builder.h"
-#include "document/collation.h"
 #include "document/extended_json.h"
 
 namespace terrane::workload {
@@ -85,10 +85,6 @@ void JudgeSpread(const document::ShardKeyPattern& key, const std::vector<std::st
   }
 }
 
-bool Inserts(const v1::QueryStatistics& query) {
-  return query.shape().operation() == "insert" || query.shape().operation() == "Insert";
-}
-
 bool Has(const google::protobuf::RepeatedPtrField<std::string>& paths, const std::string& path) {
   return std::find(paths.begin(), paths.end(), path) != paths.end();
 }
@@ -101,7 +97,7 @@ void JudgeQueries(const document::ShardKeyPattern& key, const QueryList& queries
   };
   size_t all = 0, one = 0, few = 0;
   for (const v1::QueryStatistics& query : queries) {
-    if (Inserts(query)) continue;
+    if (Inserts(query.shape())) continue;
     const v1::QueryShape& shape = query.shape();
     const auto calls = static_cast<size_t>(query.figures().calls());
     all += calls;
@@ -119,29 +115,6 @@ void JudgeQueries(const document::ShardKeyPattern& key, const QueryList& queries
   judgement->few_shards = Share(few, all);
   std::ranges::stable_sort(judgement->to_all, std::greater(), [](const auto* one) { return one->figures().calls(); });
   judgement->to_all.resize(std::min(judgement->to_all.size(), kShownOfEach));
-}
-
-bool IsUniqueIndex(const v1::Index& index) {
-  return index.unique() && index.state() != v1::Index::FAILED && index.variant() == v1::Index::NO_VARIANT;
-}
-
-bool NamesId(const v1::QueryShape::Conditions& conditions) {
-  return Has(conditions.equal(), "_id") || Has(conditions.among(), "_id");
-}
-
-bool NamesUniqueValue(const v1::Collection& collection, const v1::QueryShape& shape) {
-  const auto parse = [](std::string_view bson) {
-    return document::Collation::FromBson(bson).value_or(document::Collation());
-  };
-  const document::Collation collation = shape.collation().empty()
-                                            ? parse(collection.options().collation())
-                                            : parse(document::DocumentFromJson(shape.collation()).value_or(""));
-  return std::ranges::any_of(collection.indexes(), [&](const v1::Index& index) {
-    for (const document::Field& field : document::Fields(index.key())) {
-      if (!Has(shape.conditions().equal(), std::string(field.name))) return false;
-    }
-    return IsUniqueIndex(index) && parse(index.collation()) == collation;
-  });
 }
 
 std::string PercentOfCalls(int64_t part, int64_t all) {
@@ -176,14 +149,12 @@ std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, cons
     const v1::QueryShape& shape = query.shape();
     const int64_t calls = query.figures().calls();
     all += calls;
-    if (NamesId(shape.conditions()) ||
-        (!shape.alternatives().empty() && std::ranges::all_of(shape.alternatives(), NamesId)))
-      continue;
-    if (Inserts(query)) {
+    const Reach reach = ReachInSpread(collection, shape);
+    if (Inserts(shape)) {
       inserts += calls;
-    } else if (NamesUniqueValue(collection, shape)) {
+    } else if (reach == Reach::kByValue) {
       by_value += calls;
-    } else if (calls > 0) {
+    } else if (reach == Reach::kAllShards && calls > 0) {
       to_all.push_back(&query);
     }
   }
@@ -192,10 +163,7 @@ std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, cons
     costs.push_back(
         StrCat("Requests by a unique value (", PercentOfCalls(by_value, all), ") will ask up to two shards."));
   std::vector<std::string> unique;
-  for (const v1::Index& index : collection.indexes()) {
-    if (IsUniqueIndex(index) && (!document::FindDirect(index.key(), "_id") || !index.collation().empty()))
-      unique.push_back(Excerpt(index.name()));
-  }
+  for (const v1::Index* const index : GlobalIndexesOfSpread(collection)) unique.push_back(Excerpt(index->name()));
   if (!unique.empty()) {
     costs.push_back(
         StrCat("A write that takes a value of ", absl::StrJoin(unique, " or "), " will commit on two shards",

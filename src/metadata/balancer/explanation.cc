@@ -5,6 +5,7 @@
 
 #include "common/base/strings.h"
 #include "common/base/units.h"
+#include "metadata/balancer/spread_watch.h"
 
 namespace terrane::balancer {
 namespace {
@@ -51,9 +52,13 @@ std::string ReasonOfSpread(const Snapshot& snapshot, const Step& step) {
   if (step.goal == Goal::kDrain || step.goal == Goal::kDisk)
     return ReasonOfMove(snapshot, step) + ", and no other shard has room for its whole database";
   const auto text = step.goal == Goal::kLoad ? Requests : Bytes;
-  return StrCat(
-      "moves of whole databases cannot even the shards: ", snapshot.shards[snapshot.chunks[step.chunk].shard].name,
-      " would keep ", text(step.of_source), ", and the mean is ", text(step.mean));
+  const std::string& shard = snapshot.shards[snapshot.chunks[step.chunk].shard].name;
+  const std::string need =
+      step.need == Step::Need::kPays
+          ? "The spread pays"
+          : StrCat("The ", step.need == Step::Need::kCache ? "cache" : "disk", " of ", shard, " leaves no choice");
+  return StrCat("moves of whole databases cannot even the shards: ", shard, " would keep ", text(step.of_source),
+                ", and the mean is ", text(step.mean), ". ", need);
 }
 
 void AddKind(const Snapshot& snapshot, const Policy& policy, ChunkIndex index, std::vector<std::string>* sentences) {
@@ -64,6 +69,11 @@ void AddKind(const Snapshot& snapshot, const Policy& policy, ChunkIndex index, s
       sentences->push_back(StrCat("It is not spread, because ", collection.stays_whole, "."));
     } else if (!policy.spreads && !policy.restores && snapshot.chunks[index].bytes >= policy.least_bytes) {
       sentences->push_back(StrCat("It is not spread, because ", kSpreadSetting, " is off."));
+    } else if (collection.relief > 0 && collection.relief < kReliefThatPays) {
+      sentences->emplace_back("A spread would not pay, so only a lack of cache or disk can cause one.");
+    } else if (collection.held) {
+      sentences->emplace_back(
+          "The balancer has lately taken its spread back, so only a lack of cache or disk can cause one.");
     }
   }
   if (collection.spread) sentences->emplace_back("Its collection is spread by ranges of _id.");
@@ -118,6 +128,11 @@ std::string Describe(const Snapshot& snapshot, const Policy& policy, const Step&
                   FormatBytes(chunk.bytes + snapshot.chunks[step.chunk + 1].bytes), " together");
   }
   if (step.kind == Step::Kind::kSpread) return "is spread by ranges of _id, because " + ReasonOfSpread(snapshot, step);
+  if (step.kind == Step::Kind::kUnspread) {
+    return StrCat("comes back to ", snapshot.shards[step.target].name,
+                  " as a whole collection, because its spread has stopped paying, and its ", Bytes(step.of_source),
+                  " fit there");
+  }
   if (step.goal == Goal::kZone) return "is split, because the border of a zone lies inside it";
   if (step.goal == Goal::kSize) {
     const Collection& collection = snapshot.CollectionOf(step.chunk);
@@ -176,6 +191,7 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
     sentences.emplace_back("A split has failed. Perhaps all its documents have the same shard key.");
   if (chunk.folding) sentences.emplace_back("Its shard is folding its copy together with others.");
   const auto step = std::ranges::find_if(plan.steps, [&](const Step& each) {
+    if (each.kind == Step::Kind::kUnspread) return snapshot.chunks[each.chunk].collection == chunk.collection;
     return each.chunk == index || (each.kind == Step::Kind::kMerge && each.chunk + 1 == index);
   });
   const auto obstacle = std::ranges::find(plan.obstacles, index, &Obstacle::chunk);
@@ -184,8 +200,8 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
   } else if (chunk.busy) {
     sentences.emplace_back("It stays until its split, its move or its reversible window has ended.");
   } else if (step != plan.steps.end()) {
-    sentences.push_back(
-        StrCat(step->chunk == index ? "It " : "The chunk before it ", Describe(snapshot, policy, *step), "."));
+    const bool is_subject = step->chunk == index || step->kind == Step::Kind::kUnspread;
+    sentences.push_back(StrCat(is_subject ? "It " : "The chunk before it ", Describe(snapshot, policy, *step), "."));
   } else if (obstacle != plan.obstacles.end()) {
     sentences.push_back(StrCat("It ", Describe(snapshot, policy, *obstacle), "."));
   } else {

@@ -21,6 +21,9 @@ void SpreadCrowdedDatabases(Ledger& ledger);
 // Spreads the largest collections of a database until at most `rest` bytes stay whole. False: that is not possible.
 bool SpreadDownTo(Ledger& ledger, const Unit& database, int64_t rest, Goal goal);
 
+// unspreading.cc. At most one, because only one collection is resharded at a time.
+void TakeBackSpreads(Ledger& ledger);
+
 // chunk_sizes.cc
 void SplitLargeChunks(Ledger& ledger);
 void MergeSmallChunks(Ledger& ledger);

@@ -235,6 +235,13 @@ void Ledger::Shift(const Chunk& chunk, ShardIndex to) {
 void Ledger::Add(const Step& step) {
   plan_.steps.push_back(step);
   taken_[step.chunk] = true;
+  if (step.kind == Step::Kind::kUnspread) {
+    for (ChunkIndex i = step.chunk; i == step.chunk || snapshot_.HasNext(i - 1); ++i) {
+      taken_[i] = true;
+      Shift(snapshot_.chunks[i], step.target);
+    }
+    return;
+  }
   if (step.kind == Step::Kind::kSpread) AddShares(step.chunk);
   if (step.kind == Step::Kind::kSplit || step.kind == Step::Kind::kSpread) {
     splitting_load_[snapshot_.chunks[step.chunk].shard] += snapshot_.chunks[step.chunk].load;

@@ -1,4 +1,4 @@
-// Decides which chunks move, split and merge, and which collections are spread. Pure: it keeps no state and never blocks.
+// Decides which chunks move, split and merge, and which collections are spread or come back to one shard. Pure: it keeps no state and never blocks.
 //
 // A plan is complete: its moves lead to a balanced cluster, unless it also has splits or spreads. The host begins as many
 // steps as the limits allow, and asks again. A plan names each chunk at most once.
@@ -27,16 +27,19 @@ enum class Goal : uint8_t {
 };
 
 struct Step {
-  enum class Kind : uint8_t { kMove, kSplit, kMerge, kSpread };  // a merge takes the chunk and the next one
+  enum class Kind : uint8_t { kMove, kSplit, kMerge, kSpread, kUnspread };  // a merge takes the chunk and the next one
+  // Why a collection is spread. The last two leave no choice.
+  enum class Need : uint8_t { kPays, kCache, kDisk };
   Kind kind = Kind::kMove;
   Goal goal = Goal::kBytes;
   ChunkIndex chunk = 0;
-  ShardIndex target = kNoShard;  // of a move or merge
+  ShardIndex target = kNoShard;  // of a move, a merge or kUnspread
   bool follows = false;          // a collection of the same database as in the step before; they begin together
   // For the reason: bytes, requests or percent of the disk, before this step.
   double of_source = 0;
   double of_target = 0;
   double mean = 0;
+  Need need = Need::kPays;
 };
 
 // A chunk that should leave its shard, and cannot.

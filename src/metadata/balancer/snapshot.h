@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "common/base/key_range.h"
@@ -23,6 +24,7 @@ struct Shard {
   int64_t used_bytes = 0;     // of disk_bytes
   int64_t freeing_bytes = 0;  // of chunks that have just left, and may still be among used_bytes
   bool fold_failed = false;   // a short time ago
+  int64_t cache_bytes = 0;    // of its leader; 0: unknown, so nothing fits
 };
 
 struct Zone {
@@ -44,6 +46,10 @@ struct Collection {
   bool off = false;        // it has steps only for a drain
   bool never_merge = false;
   int64_t chunk_bytes = 0;  // 0: as in the policy
+  // By what factor a spread relieves the busiest shard of the recent requests. 0: there are too few to tell.
+  double relief = 0;
+  bool long_unpaying = false;  // the balancer has spread it, and that has not paid for long
+  bool held = false;           // the balancer has lately spread it or taken that back, so now it does only what it must
 };
 
 // Where in a chunk its requests go.
@@ -73,10 +79,20 @@ struct Snapshot {
   std::vector<Chunk> chunks;  // by collection, then in key order; those of a collection fill its key space
   // Not empty: why sizes and loads are not compared yet, for people.
   std::string unsettled;
+  bool reshards = false;  // some collection
 
   const Collection& CollectionOf(ChunkIndex chunk) const { return collections[chunks[chunk].collection]; }
   bool HasNext(ChunkIndex chunk) const {
     return chunk + 1 < chunks.size() && chunks[chunk + 1].collection == chunks[chunk].collection;
+  }
+  // The shard of the unsharded collections in the database of this one. kNoShard: there are none.
+  ShardIndex HomeOfDatabase(std::string_view collection) const {
+    const std::string_view prefix = collection.substr(0, collection.find('.') + 1);
+    for (const Chunk& chunk : chunks) {
+      const Collection& other = collections[chunk.collection];
+      if (other.unsharded && other.name.starts_with(prefix)) return chunk.shard;
+    }
+    return kNoShard;
   }
   KeyRange RangeOf(ChunkIndex chunk) const {
     return {chunks[chunk].min, HasNext(chunk) ? std::optional(chunks[chunk + 1].min) : std::nullopt};

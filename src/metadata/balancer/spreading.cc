@@ -1,8 +1,10 @@
-// Chooses the unsharded collections to spread. Only a resharding takes that back, so it chooses as few as it can. It looks
+// Chooses the unsharded collections to spread: those for which it pays, and those that cache or disk cannot hold. It looks
 // only at what whole databases put on a shard, because all other chunks can leave, if not now then later.
 #include <algorithm>
+#include <optional>
 
 #include "metadata/balancer/goals.h"
+#include "metadata/balancer/spread_watch.h"
 
 namespace terrane::balancer {
 namespace {
@@ -16,13 +18,18 @@ struct Candidate {
   double weight = 0;  // requests for Goal::kLoad, otherwise bytes
 };
 
+bool Pays(const Collection& collection) {
+  return collection.relief >= kReliefThatPays && !collection.held;
+}
+
 bool MaySpread(const Ledger& ledger, ChunkIndex index, Goal goal) {
   const Chunk& chunk = ledger.snapshot().chunks[index];
   const Collection& collection = ledger.snapshot().CollectionOf(index);
   const Policy& policy = ledger.policy();
   if (!policy.spreads || !collection.stays_whole.empty() || collection.off || chunk.pinned) return false;
   if (goal != Goal::kLoad) return chunk.bytes >= policy.least_bytes;
-  return collection.long_busy && chunk.shape == Shape::kSpread &&
+  const bool has_hot_keys = chunk.shape == Shape::kOneKey || chunk.shape == Shape::kWandering;
+  return collection.long_busy && Pays(collection) && !has_hot_keys &&
          chunk.bytes >= policy.least_bytes / kLeastBusyBytesDivisor;
 }
 
@@ -43,10 +50,21 @@ std::vector<Candidate> CandidatesIn(const Ledger& ledger, const std::vector<cons
   return candidates;
 }
 
-void AddSpread(Ledger& ledger, const Candidate& candidate, Goal goal, double of_source, double mean) {
-  ledger.Add(
-      Step{.kind = Step::Kind::kSpread, .goal = goal, .chunk = candidate.chunk, .of_source = of_source, .mean = mean});
+void AddSpread(Ledger& ledger, const Candidate& candidate, Goal goal, Step::Need need, double of_source, double mean) {
+  ledger.Add(Step{.kind = Step::Kind::kSpread,
+                  .goal = goal,
+                  .chunk = candidate.chunk,
+                  .of_source = of_source,
+                  .mean = mean,
+                  .need = need});
   ledger.Keep(*candidate.database);
+}
+
+// For a shard that would keep `whole` bytes of databases, after spreads of `gone` bytes. nullopt: it can hold them.
+std::optional<Step::Need> LackOfRoom(const Ledger& ledger, ShardIndex shard, double whole, double gone) {
+  if (!ledger.HasRoom(shard, -static_cast<int64_t>(gone), ledger.policy().disk_warn_percent)) return Step::Need::kDisk;
+  if (whole > static_cast<double>(ledger.snapshot().shards[shard].cache_bytes)) return Step::Need::kCache;
+  return std::nullopt;
 }
 
 // Spreads collections until these databases of one shard fit into the goal's band. Returns whether it has spread any.
@@ -65,12 +83,19 @@ bool SpreadExcess(Ledger& ledger, ShardIndex shard, const std::vector<const Unit
   // Beside a huge collection that must stay whole, small ones make no difference.
   const std::vector<Candidate> candidates =
       CandidatesIn(ledger, databases, goal, std::min(kept() - band.high(), band.width));
-  for (const Candidate& candidate : candidates) {
-    if (kept() <= band.high()) break;
-    AddSpread(ledger, candidate, goal, kept(), band.mean);
-    whole -= candidate.weight;
+  double gone = 0;
+  // Those that pay go first, so that the others may be spared.
+  for (const bool pays : {true, false}) {
+    for (const Candidate& candidate : candidates) {
+      if (kept() <= band.high() || Pays(ledger.snapshot().CollectionOf(candidate.chunk)) != pays) continue;
+      const std::optional<Step::Need> need = pays ? Step::Need::kPays : LackOfRoom(ledger, shard, whole, gone);
+      if (!need) break;
+      AddSpread(ledger, candidate, goal, *need, kept(), band.mean);
+      whole -= candidate.weight;
+      gone += candidate.weight;
+    }
   }
-  return !candidates.empty();
+  return gone > 0;
 }
 
 void SpreadExcess(Ledger& ledger, ShardIndex shard, const std::vector<const Unit*>& databases) {
@@ -115,7 +140,8 @@ void SpreadCrowdedDatabases(Ledger& ledger) {
 bool SpreadDownTo(Ledger& ledger, const Unit& database, int64_t rest, Goal goal) {
   auto excess = static_cast<double>(std::max<int64_t>(database.bytes - rest, 1));
   for (const Candidate& candidate : CandidatesIn(ledger, {&database}, goal, excess)) {
-    AddSpread(ledger, candidate, goal, ledger.PercentOfDisk(ledger.snapshot().chunks[database.chunk].shard), 0);
+    AddSpread(ledger, candidate, goal, Step::Need::kDisk,
+              ledger.PercentOfDisk(ledger.snapshot().chunks[database.chunk].shard), 0);
     excess -= candidate.weight;
     if (excess <= 0) return true;
   }

@@ -34,6 +34,25 @@ std::string Roomiest(const Node& node, const std::vector<std::string>& shards) {
   return *std::ranges::max_element(shards, {}, free);
 }
 
+// `shards` take chunks.
+absl::Status FollowLayout(const v1::CreateUnshardedRequest& request, const std::vector<std::string>& shards,
+                          v1::MetadataCommand::CreateUnsharded* command) {
+  v1::Layout layout = request.layout();
+  if (request.writer() == 0 && request.step() == 0) return InvalidArgument("layout needs a writer or a step");
+  if (layout.shards_size() != layout.split_points_size() + 1 || layout.shards_size() > kMaxChunks)
+    return InvalidArgument("layout needs one more shard than split_points, and at most ", kMaxChunks);
+  size_t turn = 0;
+  for (std::string& shard : *layout.mutable_shards()) {
+    if (!std::ranges::contains(shards, shard)) shard = shards[turn++ % shards.size()];
+  }
+  command->set_shard(layout.shards(0));
+  if (layout.shards_size() == 1) return absl::OkStatus();
+  if (command->options().has_view_on() || command->options().has_capped_bytes())
+    return InvalidArgument("layout: a view or a capped collection cannot be spread");
+  *command->mutable_layout() = std::move(layout);
+  return absl::OkStatus();
+}
+
 absl::Status NotEmpty(const std::string& name, const v1::ChunkDigest& digest) {
   const std::string what =
       digest.documents().count() > 0
@@ -105,6 +124,7 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateUnsharded(Node& node, Collect
   command.mutable_create_unsharded()->set_step(request.step());
   command.mutable_create_unsharded()->set_unlisted_until_ms(request.unlisted_until_ms());
   command.mutable_create_unsharded()->set_shard(Roomiest(node, shards));
+  if (request.has_layout()) TERRANE_RETURN_IF_ERROR(FollowLayout(request, shards, command.mutable_create_unsharded()));
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
   return AwaitCreation(node, backend, result.collection(),
                        "All unsharded collections of a database are on one shard, so start its replicas", deadline);

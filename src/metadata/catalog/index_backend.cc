@@ -89,6 +89,10 @@ class IndexBackend::Loop : public std::enable_shared_from_this<IndexBackend::Loo
           continue;
         }
         const State::CollectionEntry& entry = *state.FindCollection(CollectionId(id));
+        // A resharding has replaced it. Its copies take no more writes, and its successor has all of its schema.
+        if (entry.record.state() == v1::Collection::DROPPING && entry.record.name_revision() == 0 &&
+            state.feature_level() >= kVersion03Level)
+          ForgetGone(id);
         if (!HasSchemaForShards(entry.record) || entry.record.state() != v1::Collection::READY) continue;
         const bool building = std::ranges::any_of(
             entry.record.indexes(), [](const v1::Index& index) { return index.state() == v1::Index::BUILDING; });

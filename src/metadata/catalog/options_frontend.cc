@@ -228,6 +228,7 @@ absl::StatusOr<v1::Collection> CreateWithOptions(Node& node, CollectionBackend& 
   create.set_request_id(request.request_id());
   create.set_writer(request.writer());
   create.set_step(request.step());
+  if (request.has_layout()) *create.mutable_layout() = request.layout();
   create.set_unlisted_until_ms(request.unlisted_until_ms());
   TERRANE_ASSIGN_OR_RETURN(const v1::CreateCollectionResponse created,
                            CreateUnsharded(node, backend, create, deadline, std::move(command)));

@@ -14,6 +14,7 @@
 #include "metadata/placement/fold_steps.h"
 #include "metadata/placement/lost_chunks.h"
 #include "metadata/placement/spreading.h"
+#include "metadata/reshard/reshard_frontend.h"
 #include "metadata/state/global_indexes.h"
 #include "migration/limits.h"
 #include "migration/ranges.h"
@@ -42,7 +43,7 @@ std::chrono::nanoseconds TimeOfThisThread() {
 }
 
 std::string NoteOf(const Survey& survey, const Step& step) {
-  return StrCat(survey.NameOf(step.chunk), " ", balancer::Describe(survey.snapshot, survey.policy, step));
+  return StrCat(survey.NameOf(step), " ", balancer::Describe(survey.snapshot, survey.policy, step));
 }
 
 }  // namespace
@@ -170,7 +171,7 @@ bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Ru
   int64_t spreads = std::ranges::count(survey.snapshot.collections, true, &balancer::Collection::waits);
   std::set<balancer::ChunkIndex> left_out = survey.just_moved;  // and those that a batch has taken
   for (const Step& step : *steps) {
-    if (step.kind == Step::Kind::kSpread) {
+    if (step.kind == Step::Kind::kSpread || step.kind == Step::Kind::kUnspread) {
       if (spreads++ < survey.policy.moves_in_cluster) BeginSpread(survey, step);
       continue;
     }
@@ -303,7 +304,14 @@ void BalancerLoop::BeginSpread(const Survey& survey, const Step& step) {
   std::string note = NoteOf(survey, step) + ".";
   for (const std::string& cost : survey.CostsOf(step)) StrAppend(&note, " ", cost);
   const v1::Collection& collection = survey.collections[survey.snapshot.chunks[step.chunk].collection];
-  const absl::Status spread = SpreadAsPlanned(node_, collection, note, node_.clock()->Now() + kTimeForAStep);
+  const MonotonicTime deadline = node_.clock()->Now() + kTimeForAStep;
+  if (step.kind == Step::Kind::kUnspread) {
+    const absl::Status begun =
+        TakeBackSpread(node_, collection.name(), survey.snapshot.shards[step.target].name, note, deadline);
+    return LogInfo("balancer", begun.ok() ? "has begun a step" : "could not begin a step",
+                   {{"step", note}, {"status", begun}});
+  }
+  const absl::Status spread = SpreadAsPlanned(node_, collection, note, deadline);
   LogInfo("balancer", spread.ok() ? "has spread a collection" : "could not spread a collection",
           {{"step", note}, {"status", spread}});
 }

@@ -56,6 +56,7 @@ class BalancerLoop {
   bool AwaitTurn(Running* running);
   absl::Status BeginMove(const Survey& survey, const balancer::Step& step, Running* running);
   absl::Status BeginBatch(const Survey& survey, const balancer::Batch& batch, Running* running);
+  // Or takes one back.
   void BeginSpread(const Survey& survey, const balancer::Step& step);
   void BeginSplit(const Survey& survey, const balancer::Step& step);
   // The chunk as the state has it now. kAborted: it has changed since the survey.

@@ -68,14 +68,16 @@ v1::PlannedStep ReportStep(const Survey& survey, const balancer::Step& step) {
   if (step.kind == Kind::kSplit) shown.set_kind(v1::PlannedStep::SPLIT);
   if (step.kind == Kind::kMerge) shown.set_kind(v1::PlannedStep::MERGE);
   if (step.kind == Kind::kSpread) shown.set_kind(v1::PlannedStep::SPREAD);
+  if (step.kind == Kind::kUnspread) shown.set_kind(v1::PlannedStep::UNSPREAD);
   if (step.goal == balancer::Goal::kZone) shown.set_goal(v1::PlannedStep::ZONE);
   if (step.goal == balancer::Goal::kDrain) shown.set_goal(v1::PlannedStep::DRAIN);
   shown.set_collection(survey.collections[chunk.collection].name());
   *shown.mutable_range() = survey.RangeOf(step.chunk);
   shown.set_source(survey.snapshot.shards[chunk.shard].name);
-  if (step.kind == Kind::kMove || step.kind == Kind::kMerge) shown.set_target(survey.snapshot.shards[step.target].name);
+  if (step.target != balancer::kNoShard && step.kind != Kind::kSplit)
+    shown.set_target(survey.snapshot.shards[step.target].name);
   shown.set_bytes(chunk.bytes);
-  shown.set_text(StrCat(survey.NameOf(step.chunk), " ", balancer::Describe(survey.snapshot, survey.policy, step)));
+  shown.set_text(StrCat(survey.NameOf(step), " ", balancer::Describe(survey.snapshot, survey.policy, step)));
   for (std::string& cost : survey.CostsOf(step)) shown.add_costs(std::move(cost));
   return shown;
 }
@@ -96,6 +98,7 @@ v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan, s
     report.set_splits(report.splits() + (step.kind == Kind::kSplit ? 1 : 0));
     report.set_merges(report.merges() + (step.kind == Kind::kMerge ? 1 : 0));
     report.set_spreads(report.spreads() + (step.kind == Kind::kSpread ? 1 : 0));
+    report.set_unspreads(report.unspreads() + (step.kind == Kind::kUnspread ? 1 : 0));
     const bool is_wanted = collection.empty() || survey.collections[chunk.collection].name() == collection;
     if (is_wanted && report.steps_size() < kStepsInAReport) *report.add_steps() = ReportStep(survey, step);
   }

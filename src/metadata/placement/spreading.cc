@@ -5,6 +5,7 @@
 
 #include "common/base/random.h"
 #include "common/base/status.h"
+#include "metadata/balancer/arrival.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/placement/zone_condition.h"
@@ -19,18 +20,20 @@ std::string WhyItCannotSpread(const v1::Collection& collection) {
   if (collection.options().has_view_on()) return "it is a view";
   if (collection.options().has_capped_bytes()) return "it is capped";
   if (IsBeingResharded(collection)) return "it is being resharded";
-  if (collection.write_gate().closed()) return "it is closed to writes";
+  // A cutover keeps its collections closed for as long as it fills them.
+  if (collection.write_gate().closed() && !collection.write_gate().covers_database()) return "it is closed to writes";
   const std::string& name = collection.name();
   return name.find(".tmp.agg_out.") == name.find('.') ? "$out is filling it" : "";
 }
 
 absl::StatusOr<v1::CommandResult> CommitSpread(Node& node, const std::string& name, const std::string& note,
-                                               MonotonicTime deadline) {
+                                               bool by_balancer, MonotonicTime deadline) {
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
   command.set_note(note);
   command.mutable_shard_collection()->set_name(name);
   command.mutable_shard_collection()->set_spreads(true);
+  command.mutable_shard_collection()->set_by_balancer(by_balancer && node.CheckLevel(kVersion03Level).ok());
   return node.Commit(std::move(command), deadline);
 }
 
@@ -56,7 +59,7 @@ absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::
   TERRANE_ASSIGN_OR_RETURN(const v1::Collection now, CollectionToPlace(node, seen.name()));
   if (now.id() != seen.id() || now.balancing().off() || !WhyBalancerKeepsWhole(now).empty() || !PolicyOf(node).spreads)
     return Aborted("the collection has changed meanwhile");
-  return CommitSpread(node, now.name(), note, deadline).status();
+  return CommitSpread(node, now.name(), note, /*by_balancer=*/true, deadline).status();
 }
 
 absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const QueriesOfCollection& queries_of,
@@ -75,15 +78,49 @@ absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const Quer
     StrAppend(&note, " ", cost);
     response.add_costs(cost);
   }
-  if (!collection.spread() && !request.dry_run()) {
+  if ((!collection.spread() || collection.balancing().has_chosen_ms()) && !request.dry_run()) {
     std::unique_lock lock(node.sharding_mutex());
-    TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, CommitSpread(node, name, note, deadline));
+    TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result,
+                             CommitSpread(node, name, note, /*by_balancer=*/false, deadline));
     lock.unlock();
     node.proxies().AwaitConfirmations(result.revision(), kTimeForProxiesToLearn);
     TERRANE_ASSIGN_OR_RETURN(collection, CollectionToPlace(node, name));
   }
   response.set_waits_for_indexes(WaitsForGlobalIndexes(collection));
   *response.mutable_collection() = std::move(collection);
+  return response;
+}
+
+absl::StatusOr<v1::PlanArrivalResponse> PlanArrivalNow(Node& node, Surveyor& surveyor,
+                                                       const v1::PlanArrivalRequest& request, MonotonicTime deadline) {
+  constexpr int64_t kMostArrivingBytes = int64_t{1} << 56;
+  std::vector<balancer::Arriving> arriving;
+  int64_t room = kMostArrivingBytes;
+  for (const v1::PlanArrivalRequest::Arriving& one : request.collections()) {
+    if (one.bytes() < 0 || one.bytes() > room) return InvalidArgument("collections: bytes must add up to 0 to 2^56");
+    room -= one.bytes();
+    arriving.push_back({one.name(), one.bytes(), one.sharded(), one.stays_whole()});
+  }
+  TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion03Level));
+  TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor.Take(deadline));
+  survey.policy.spreads = node.Setting(balancer::kSpreadSetting) == "on";  // also during a restore
+  const std::vector<balancer::Shard> shards = survey.snapshot.shards;
+  const balancer::ArrivalPlan plan = balancer::PlanArrival(std::move(survey.snapshot), survey.policy, arriving);
+  v1::PlanArrivalResponse response;
+  for (const balancer::ArrivalPlan::Place& place : plan.places) {
+    v1::PlanArrivalResponse::Place& shown = *response.add_places();
+    for (const balancer::ShardIndex shard : place.shards) shown.add_shards(shards[shard].name);
+    if (place.shards.size() > 1)
+      shown.set_reason(
+          StrCat("the ", place.need == balancer::Step::Need::kCache ? "cache" : "disk", " of one shard is too small"));
+  }
+  for (size_t i = 0; i < shards.size(); ++i) {
+    const int64_t percent = shards[i].disk_bytes < 100 ? 0 : plan.used_bytes[i] / (shards[i].disk_bytes / 100);
+    if (percent > survey.policy.disk_limit_percent && plan.used_bytes[i] > shards[i].used_bytes)
+      response.add_warnings(
+          StrCat("without compression, the disk of ", shards[i].name, " would be ", percent, " % full"));
+  }
   return response;
 }
 

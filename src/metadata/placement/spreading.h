@@ -17,6 +17,8 @@ absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::
 absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const QueriesOfCollection& queries_of,
                                                           const v1::SpreadCollectionRequest& request,
                                                           MonotonicTime deadline);
+absl::StatusOr<v1::PlanArrivalResponse> PlanArrivalNow(Node& node, Surveyor& surveyor,
+                                                       const v1::PlanArrivalRequest& request, MonotonicTime deadline);
 absl::StatusOr<v1::ConfigureBalancingResponse> SetBalancingOptions(Node& node,
                                                                    const v1::ConfigureBalancingRequest& request,
                                                                    MonotonicTime deadline);

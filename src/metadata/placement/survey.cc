@@ -5,6 +5,7 @@
 #include <thread>
 
 #include "cluster/health/fullest_disk.h"
+#include "cluster/workload/reports.h"
 #include "common/base/status.h"
 #include "document/shard_key.h"
 #include "metadata/balancer/explanation.h"
@@ -87,8 +88,12 @@ bool IsKeyWithTime(const v1::Collection& collection, const std::string& key) {
 // Adds what the state has to one survey.
 class Surveyor::Reader {
  public:
-  Reader(Surveyor* surveyor, const Measures* measures, Survey* survey)
-      : surveyor_(*surveyor), measures_(*measures), survey_(*survey), snapshot_(survey->snapshot) {}
+  Reader(Surveyor* surveyor, const Measures* measures, Survey* survey, int imagined_shards)
+      : surveyor_(*surveyor),
+        measures_(*measures),
+        survey_(*survey),
+        snapshot_(survey->snapshot),
+        usable_shards_(imagined_shards) {}
 
   void ReadShards(const State& state) {
     const int copies = WantedCopies(state);
@@ -142,6 +147,7 @@ class Surveyor::Reader {
       v1::ShardStatistics statistics = report ? report->statistics : v1::ShardStatistics();
       statistics.set_document_bytes(bytes[i]);
       std::tie(shard.disk_bytes, shard.used_bytes) = DiskOf(statistics, survey_.policy);
+      shard.cache_bytes = statistics.cache().bytes();
       if (!shard.answers && node.clock()->Now() - node.registry().SilentSince(shard.name) < kShortSilence)
         unknown_.insert(shard.name);
     }
@@ -149,8 +155,8 @@ class Surveyor::Reader {
     if (50 * unknown_.size() > snapshot_.shards.size())
       snapshot_.unsettled = StrCat("the balancer waits for figures of shard ", *unknown_.begin());
     surveyor_.loads_ = std::move(loads_);
-    WatchLoads();
     WatchGrowth();
+    JudgeSpreads();
   }
 
  private:
@@ -165,6 +171,7 @@ class Surveyor::Reader {
     collection.spread = record.spread();
     collection.entries = record.entries_of() != 0;
     collection.waits = WaitsForGlobalIndexes(record);
+    snapshot_.reshards = snapshot_.reshards || IsBeingResharded(record);
     collection.off = record.balancing().off();
     collection.never_merge = record.balancing().never_merge();
     collection.chunk_bytes = record.balancing().chunk_bytes();
@@ -190,17 +197,49 @@ class Surveyor::Reader {
     }
   }
 
-  void WatchLoads() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
+  void JudgeSpreads() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
+    constexpr std::chrono::seconds kShortestHalfLife(5);
     const MonotonicTime now = surveyor_.node_.clock()->Now();
-    auto earlier = std::exchange(surveyor_.busy_since_, {});
-    for (const balancer::Chunk& chunk : snapshot_.chunks) {
+    workload::RecentQueries& recent = surveyor_.recent_;
+    if (!recent.updated() || now - *recent.updated() >= workload::kBetweenReports / 2)
+      recent.Update(survey_.queries_of(""), now, std::max(survey_.policy.rest / 2, kShortestHalfLife));
+    const auto takes = [](const balancer::Shard& shard) { return !shard.draining && !shard.incomplete; };
+    usable_shards_ += static_cast<int>(std::ranges::count_if(snapshot_.shards, takes));
+    auto earlier = std::exchange(surveyor_.watches_, {});
+    std::set<balancer::ShardIndex> shards;
+    for (balancer::ChunkIndex i = 0; i < snapshot_.chunks.size(); ++i) {
+      const balancer::Chunk& chunk = snapshot_.chunks[i];
       balancer::Collection& collection = snapshot_.collections[chunk.collection];
-      if (!collection.unsharded || chunk.load < static_cast<float>(survey_.policy.least_load)) continue;
-      const uint32_t id = survey_.collections[chunk.collection].id();
-      const MonotonicTime since = earlier.try_emplace(id, now).first->second;
-      surveyor_.busy_since_[id] = since;
-      collection.long_busy = now - since >= survey_.policy.rest;
+      if (!collection.unsharded && !collection.spread) continue;
+      shards.insert(chunk.shard);
+      if (snapshot_.HasNext(i)) continue;
+      const v1::Collection& record = survey_.collections[chunk.collection];
+      Predict(i, static_cast<int>(std::exchange(shards, {}).size()));
+      std::optional<std::chrono::milliseconds> since_choice;
+      if (record.balancing().has_chosen_ms()) since_choice = survey_.wall - WallTime(record.balancing().chosen_ms());
+      const auto known = earlier.find(record.id());
+      balancer::SpreadWatch watch = known != earlier.end() ? known->second : balancer::SpreadWatch();
+      watch.Judge(survey_.policy, now, chunk.load, since_choice, &collection);
+      collection.held = collection.held || (collection.spread && record.write_gate().closed());
+      if (!watch.is_idle()) surveyor_.watches_[record.id()] = watch;
     }
+  }
+
+  // `last` is the collection's last chunk.
+  void Predict(balancer::ChunkIndex last, int present_shards) ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
+    const balancer::Collection& collection = snapshot_.CollectionOf(last);
+    const v1::Collection& record = survey_.collections[snapshot_.chunks[last].collection];
+    const std::vector<workload::RecentQuery> queries = surveyor_.recent_.Of(record.name());
+    if (queries.empty()) return;
+    // Drivers give ObjectIds by default.
+    const auto key = survey_.load_keys.find(last);
+    const bool ascends = collection.spread ? collection.ascending
+                                           : key == survey_.load_keys.end() || IsKeyWithTime(record, key->second) ||
+                                                 snapshot_.chunks[last].shape == balancer::Shape::kWandering;
+    const auto prediction = workload::PredictSpread(record, queries, {usable_shards_, present_shards, ascends});
+    if (!prediction) return;
+    snapshot_.collections[snapshot_.chunks[last].collection].relief = prediction->relief;
+    survey_.predictions[record.id()] = *prediction;
   }
 
   void WatchGrowth() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
@@ -309,6 +348,7 @@ class Surveyor::Reader {
   const Measures& measures_;
   Survey& survey_;
   balancer::Snapshot& snapshot_;
+  int usable_shards_;  // for predictions
   const std::set<ChunkFrontend::ChunkName> busy_ = surveyor_.chunks_.BusyChunks();
   std::map<std::string, balancer::ShardIndex> numbers_;
   std::set<std::string> unknown_;  // shards whose figures are incomplete
@@ -330,7 +370,7 @@ std::pair<int64_t, int64_t> DiskOf(const v1::ShardStatistics& statistics, const 
   return {disk.total_bytes, disk.total_bytes - disk.free_bytes};
 }
 
-absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {
+absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline, int imagined_shards) {
   TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
   TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kPlacementLevel));
   std::vector<std::string> names;
@@ -344,7 +384,7 @@ absl::StatusOr<Survey> Surveyor::Take(MonotonicTime deadline) {
   survey.wall = node_.clock()->Wall();
   MutexLock lock(mutex_);
   std::erase_if(indivisible_until_, [&](const auto& entry) { return entry.second < node_.clock()->Now(); });
-  Reader reader(this, &measures, &survey);
+  Reader reader(this, &measures, &survey, imagined_shards);
   node_.Read([&](const State& state) { reader.ReadShards(state); });
   for (uint32_t collection = 0; collection < survey.collections.size(); ++collection) {
     std::string from;
@@ -374,10 +414,26 @@ std::string Survey::NameOf(balancer::ChunkIndex chunk) const {
   return StrCat(title == titles.end() ? collection.name() : title->second, " ", RangeText(collection, RangeOf(chunk)));
 }
 
+std::string Survey::NameOf(const balancer::Step& step) const {
+  return step.kind == balancer::Step::Kind::kUnspread ? snapshot.CollectionOf(step.chunk).name : NameOf(step.chunk);
+}
+
 std::vector<std::string> Survey::CostsOf(const balancer::Step& step) const {
-  if (step.kind != balancer::Step::Kind::kSpread) return {};
   const v1::Collection& collection = collections[snapshot.chunks[step.chunk].collection];
-  return workload::CostsOfSpreading(collection, queries_of(collection.name()));
+  std::vector<std::string> costs;
+  if (step.kind == balancer::Step::Kind::kSpread) {
+    costs = workload::CostsOfSpreading(collection, queries_of(collection.name()));
+  } else if (step.kind != balancer::Step::Kind::kUnspread) {
+    return costs;
+  }
+  if (std::string prediction = PredictionFor(collection.id()); !prediction.empty())
+    costs.push_back(std::move(prediction));
+  return costs;
+}
+
+std::string Survey::PredictionFor(uint32_t collection_id) const {
+  const auto prediction = predictions.find(collection_id);
+  return prediction == predictions.end() ? "" : workload::Describe(prediction->second);
 }
 
 std::vector<std::string> Survey::Warnings(const balancer::Plan& plan) const {

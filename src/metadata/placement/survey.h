@@ -10,15 +10,19 @@
 
 #include "absl/status/statusor.h"
 #include "cluster/workload/key_advice.h"
+#include "cluster/workload/recent_queries.h"
+#include "cluster/workload/spread_prediction.h"
 #include "common/base/clock.h"
 #include "common/base/mutex.h"
 #include "metadata/balancer/growth_watch.h"
 #include "metadata/balancer/planner.h"
+#include "metadata/balancer/spread_watch.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
 
+// An empty name stands for all collections.
 using QueriesOfCollection = std::function<workload::QueryList(const std::string& name)>;
 
 // The state may have changed while this was made. So each command that follows from it names its preconditions.
@@ -32,22 +36,27 @@ struct Survey {
   balancer::Snapshot snapshot;
   balancer::Policy policy;
   WallTime wall{0};
-  std::vector<v1::Collection> collections;                // like those of the snapshot
-  std::vector<v1::Shard> shards;                          // the same
-  std::vector<v1::Migration> open_moves;                  // that have not ended
-  std::map<uint64_t, balancer::ChunkIndex> moving;        // by id: the moves that count against the limits
-  std::map<uint64_t, RunningBatch> batches;               // the same for batches, whose moves are not in `moving`
-  std::map<balancer::ChunkIndex, uint64_t> folding;       // the moves of folds that can still be aborted
-  std::map<balancer::ChunkIndex, std::string> load_keys;  // ChunkMeasure.key
-  std::set<balancer::ChunkIndex> just_moved;              // within kBetweenRequiredMoves
-  std::map<uint32_t, std::string> titles;                 // by id: which index a hidden collection serves
+  std::vector<v1::Collection> collections;                     // like those of the snapshot
+  std::vector<v1::Shard> shards;                               // the same
+  std::vector<v1::Migration> open_moves;                       // that have not ended
+  std::map<uint64_t, balancer::ChunkIndex> moving;             // by id: the moves that count against the limits
+  std::map<uint64_t, RunningBatch> batches;                    // the same for batches, whose moves are not in `moving`
+  std::map<balancer::ChunkIndex, uint64_t> folding;            // the moves of folds that can still be aborted
+  std::map<balancer::ChunkIndex, std::string> load_keys;       // ChunkMeasure.key
+  std::set<balancer::ChunkIndex> just_moved;                   // within kBetweenRequiredMoves
+  std::map<uint32_t, std::string> titles;                      // by id: which index a hidden collection serves
+  std::map<uint32_t, workload::SpreadPrediction> predictions;  // by id
   QueriesOfCollection queries_of;
 
   v1::KeyRange RangeOf(balancer::ChunkIndex chunk) const;
   // shop.orders [-inf, {"k": 10})
   std::string NameOf(balancer::ChunkIndex chunk) const;
-  // None unless the step is a spread.
+  // The same for the chunk of a step, or its whole collection.
+  std::string NameOf(const balancer::Step& step) const;
+  // None unless the step is a spread, or takes one back.
   std::vector<std::string> CostsOf(const balancer::Step& step) const;
+  // Empty: there is none.
+  std::string PredictionFor(uint32_t collection_id) const;
   // Sentences about hot keys, and about chunks that should move and cannot.
   std::vector<std::string> Warnings(const balancer::Plan& plan) const;
 };
@@ -66,8 +75,9 @@ class Surveyor {
   Surveyor(Node* node, const ChunkFrontend* chunks, QueriesOfCollection queries_of)
       : node_(*node), chunks_(*chunks), queries_of_(std::move(queries_of)) {}
 
-  // Blocks while it asks the shards. kFailedPrecondition: the cluster's feature level is too low.
-  absl::StatusOr<Survey> Take(MonotonicTime deadline);
+  // Blocks while it asks the shards. kFailedPrecondition: the cluster's feature level is too low. The predictions count
+  // `imagined_shards` beside the real ones.
+  absl::StatusOr<Survey> Take(MonotonicTime deadline, int imagined_shards = 0);
   // A split of the chunk has failed, and would fail again. It is not tried for some minutes.
   void NoteIndivisible(const ChunkFrontend::ChunkName& chunk);
   const QueriesOfCollection& queries_of() const { return queries_of_; }
@@ -82,8 +92,9 @@ class Surveyor {
   // The last known loads. A chunk keeps its load after a move, until its new shard has measured it.
   std::map<ChunkFrontend::ChunkName, float> loads_ ABSL_GUARDED_BY(mutex_);
   std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_ ABSL_GUARDED_BY(mutex_);
-  std::map<uint32_t, MonotonicTime> busy_since_ ABSL_GUARDED_BY(mutex_);      // by id of an unsharded collection
-  std::map<uint32_t, balancer::GrowthWatch> growth_ ABSL_GUARDED_BY(mutex_);  // by id of a spread one
+  workload::RecentQueries recent_ ABSL_GUARDED_BY(mutex_);
+  std::map<uint32_t, balancer::SpreadWatch> watches_ ABSL_GUARDED_BY(mutex_);  // by id of a collection
+  std::map<uint32_t, balancer::GrowthWatch> growth_ ABSL_GUARDED_BY(mutex_);   // by id of a spread one
 };
 
 }  // namespace terrane::metadata

@@ -64,12 +64,13 @@ absl::StatusOr<std::vector<migration::StepAnswer>> ReshardCalls::Ask(const std::
   return answers;
 }
 
-absl::Status ReshardCalls::Commit(v1::MetadataCommand command) {
+absl::StatusOr<uint64_t> ReshardCalls::Commit(v1::MetadataCommand command) {
   const Waiting<absl::StatusOr<v1::CommandResult>> result;
   node_.Propose(term_, std::move(command),
                 [result](absl::StatusOr<v1::CommandResult> applied) { result.Set(std::move(applied)); });
   TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult applied, Await(result, Now() + kTimeForReshardCommit));
-  return ToStatus(applied);
+  TERRANE_RETURN_IF_ERROR(ToStatus(applied));
+  return applied.revision();
 }
 
 absl::Status ReshardCalls::Sleep(std::chrono::nanoseconds length) const {

@@ -35,8 +35,8 @@ class ReshardCalls {
   // error, the other shards have still been asked.
   absl::StatusOr<std::vector<migration::StepAnswer>> Ask(const std::vector<Question>& questions,
                                                          MonotonicTime deadline);
-  // Takes effect only while this node leads in its term.
-  absl::Status Commit(v1::MetadataCommand command);
+  // Takes effect only while this node leads in its term. Returns the revision.
+  absl::StatusOr<uint64_t> Commit(v1::MetadataCommand command);
   absl::Status Sleep(std::chrono::nanoseconds length) const;
 
  private:

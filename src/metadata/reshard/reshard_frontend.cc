@@ -35,9 +35,11 @@ absl::Status CheckFieldsFitKind(const v1::ReshardRequest& request) {
         "an unsharded collection has one chunk, so give at most one shard, and no chunks, split_points or zones");
   if (request.kind() == v1::UNSHARD && !request.shard_key().empty() && request.shard_key() != UnshardedKey())
     return InvalidArgument("an unsharded collection has no shard_key");
+  if (request.kind() == v1::SPREAD && (request.step() == 0 || request.shard_key() != UnshardedKey()))
+    return InvalidArgument("kind: only a restore may use SPREAD, with the shard key {_id: 1}");
   if (request.kind() != v1::UNSHARD && request.shard_key().empty()) return InvalidArgument("shard_key is missing");
-  if (request.shards_size() > kMaxChunks / kChunksPerShard)
-    return InvalidArgument("shards: at most ", kMaxChunks / kChunksPerShard);
+  const int most_shards = request.split_points().empty() ? kMaxChunks / kChunksPerShard : kMaxChunks;
+  if (request.shards_size() > most_shards) return InvalidArgument("shards: at most ", most_shards);
   return absl::OkStatus();
 }
 
@@ -70,6 +72,7 @@ absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& reques
     return InvalidArgument("keep_old_ms must lie between 0 and ", kLongestKeepMs, " (a day)");
   v1::Resharding wanted;
   wanted.set_kind(request.kind());
+  wanted.set_step(request.step());
   *wanted.mutable_shards() = request.shards();
   *wanted.mutable_zones() = request.zones();
   TERRANE_RETURN_IF_ERROR(SortAndCheckZones(wanted.mutable_zones()));
@@ -110,6 +113,20 @@ absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::Resha
   TERRANE_RETURN_IF_ERROR(CheckIndexesAllowKey(node, request.name(), start.wanted().new_key()));
   PassOnExpectedZones(node, request, &start);
   return CommitForResharding(node, request.name(), request.request_id(), std::move(command), deadline);
+}
+
+absl::Status TakeBackSpread(Node& node, const std::string& name, const std::string& shard, const std::string& note,
+                            MonotonicTime deadline) {
+  v1::ReshardRequest request;
+  request.set_kind(v1::UNSHARD);
+  request.add_shards(shard);
+  v1::MetadataCommand command;
+  command.set_note(note);
+  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
+  start.set_collection(name);
+  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
+  start.mutable_wanted()->set_by_balancer(true);
+  return CommitForResharding(node, name, "", std::move(command), deadline).status();
 }
 
 absl::StatusOr<v1::ReshardingStatus> SteerResharding(Node& node, const v1::SteerReshardingRequest& request,

@@ -12,6 +12,9 @@ class Resharder;
 
 absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::ReshardRequest& request,
                                                      MonotonicTime deadline);
+// For the balancer: begins to bring a collection that it has spread to one shard. `note` is for its history.
+absl::Status TakeBackSpread(Node& node, const std::string& name, const std::string& shard, const std::string& note,
+                            MonotonicTime deadline);
 absl::StatusOr<v1::ReshardingStatus> SteerResharding(Node& node, const v1::SteerReshardingRequest& request,
                                                      MonotonicTime deadline);
 absl::StatusOr<v1::ReshardingStatus> ShowResharding(Node& node, const Resharder& resharder, const std::string& name,

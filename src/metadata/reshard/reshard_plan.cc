@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/numbers.h"
 #include "common/base/status.h"
 
 namespace terrane::metadata {
@@ -15,11 +16,13 @@ v1::MovePace PaceOfSenders(const migration::Limits& limits, size_t senders, size
   return pace;
 }
 
-v1::SetIndexesStep BuildStepBefore(v1::SetIndexesStep last) {
+v1::SetIndexesStep BuildStepBefore(v1::SetIndexesStep last, bool gains_collated_ids) {
   v1::SetIndexes& entry = *last.mutable_entry();
   // The new collection never had this revision. A shard ignores it once it has the true one.
   entry.set_schema_revision(entry.schema_revision() - 1);
-  for (v1::Index& index : *entry.mutable_indexes()) index.clear_unique();
+  for (v1::Index& index : *entry.mutable_indexes()) {
+    if (!gains_collated_ids || index.name() != "_id_") index.clear_unique();
+  }
   return last;
 }
 
@@ -45,6 +48,14 @@ bool IsTimeToSwitch(std::chrono::nanoseconds round, std::chrono::nanoseconds rou
                     std::chrono::milliseconds max_pause) {
   const bool still_shrinks = round < round_before * 3 / 4;
   return round <= max_pause / 4 && !still_shrinks;
+}
+
+bool SparesTransactions(uint32_t attempt, const std::string& setting) {
+  int64_t seconds = 0;
+  std::chrono::milliseconds left =
+      absl::SimpleAtoi(setting, &seconds) ? std::chrono::seconds(seconds) : kUsualTransactionWait;
+  for (uint32_t earlier = 1; earlier <= attempt && left.count() > 0; ++earlier) left -= RestBeforeAttempt(earlier);
+  return left.count() > 0;
 }
 
 std::chrono::milliseconds RestBeforeAttempt(uint32_t attempt) {

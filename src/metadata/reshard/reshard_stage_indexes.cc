@@ -4,6 +4,7 @@
 
 #include "common/base/status.h"
 #include "metadata/catalog/collection_steps.h"
+#include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "metadata/reshard/reshard_step.h"
 
@@ -15,17 +16,23 @@ constexpr std::chrono::milliseconds kBetweenLooksAtIndexes(100);
 }  // namespace
 
 absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
-  if (calls_.memory().indexed == record_.id()) return "";
+  const uint64_t schema_revision = node_.Read([&](const State& state) {
+    const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
+    return target == nullptr ? 0 : target->record.schema_revision();
+  });
+  if (calls_.memory().indexed == schema_revision) return "";
   const MonotonicTime began = calls_.Now();
   const v1::MovePace pace = migration::GovernedPace(LimitsOfMoves());
   Questions builds, definitions;
   node_.Read([&](const State& state) {
     const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
-    if (target == nullptr || target->record.indexes().empty()) return;
+    if (target == nullptr || (target->record.indexes().empty() && schema_revision == target->record.epoch())) return;
+    const State::CollectionEntry* const source = state.FindCollection(CollectionId(record_.source()));
+    const bool gains_collated_ids = source != nullptr && GainsCollatedIds(source->record);
     for (const auto& [min, chunk] : target->chunks) {
       v1::SetIndexesStep step = IndexesStep(target->record, chunk.copy_id());
       *step.mutable_pace() = pace;
-      builds.push_back({chunk.shard(), BuildStepBefore(step)});
+      builds.push_back({chunk.shard(), BuildStepBefore(step, gains_collated_ids)});
       definitions.push_back({chunk.shard(), std::move(step)});
     }
   });
@@ -46,7 +53,7 @@ absl::StatusOr<std::string> ReshardStep::BuildIndexes() {
         calls_.Sleep(std::max<std::chrono::nanoseconds>(kBetweenLooksAtIndexes, calls_.Now() - began)));
     return StrCat("indexes are being built, and ", settled, " of ", answers.size(), " chunks have them", waiting);
   }
-  calls_.memory().indexed = record_.id();
+  calls_.memory().indexed = schema_revision;
   return "";
 }
 

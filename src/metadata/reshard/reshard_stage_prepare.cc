@@ -62,10 +62,39 @@ absl::Status ReshardStep::Prepare() {
     TERRANE_RETURN_IF_ERROR(
         node_.Read([&](const State& state) { return LayOutChunks(state, record_.zones(), points, shards, &target); }));
   }
-  if (const auto index = IdIndexOfTarget(carrier_, pattern); index && node_.CheckLevel(kVersion02Level).ok()) {
-    TERRANE_ASSIGN_OR_RETURN(*target.mutable_id_index(), CompleteIndex(*index, LibrariesOfCluster(node_)));
-  }
+  TERRANE_RETURN_IF_ERROR(AddSchema(carrier_, &target));
   return Advance(v1::Resharding::CREATING, std::move(target));
+}
+
+absl::Status ReshardStep::AddSchema(const v1::Collection& source,
+                                    v1::MetadataCommand::AdvanceResharding* advance) const {
+  TERRANE_ASSIGN_OR_RETURN(const auto pattern, document::ShardKeyPattern::Parse(record_.new_key()));
+  if (const auto index = IdIndexOfTarget(source, pattern); index && node_.CheckLevel(kVersion02Level).ok()) {
+    TERRANE_ASSIGN_OR_RETURN(*advance->mutable_id_index(), CompleteIndex(*index, LibrariesOfCluster(node_)));
+  }
+  if (node_.CheckLevel(kVersion03Level).ok()) advance->set_schema_revision(source.schema_revision());
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> ReshardStep::FollowSchema() {
+  constexpr std::chrono::milliseconds kBetweenLooksAtSource(100);
+  if (!node_.CheckLevel(kVersion03Level).ok()) return "";
+  v1::Collection source;
+  const absl::Status at_rest = node_.Read([&](const State& state) {
+    const State::CollectionEntry* const entry = state.FindCollection(CollectionId(record_.source()));
+    if (entry != nullptr) source = entry->record;
+    return CheckIsAtRest(state, source);
+  });
+  if (source.schema_revision() == record_.schema_revision()) return "";
+  if (!at_rest.ok()) {
+    TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenLooksAtSource));
+    return std::string(MessageOf(at_rest));
+  }
+  v1::MetadataCommand::AdvanceResharding schema;
+  TERRANE_RETURN_IF_ERROR(AddSchema(source, &schema));
+  TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::CATCHING_UP, std::move(schema)));
+  record_.set_schema_revision(source.schema_revision());
+  return "";
 }
 
 absl::StatusOr<std::vector<std::string>> ReshardStep::ChooseShards() {

@@ -20,14 +20,6 @@ constexpr std::chrono::milliseconds kBetweenRoundsAtRest(100);
 constexpr uint32_t kAttemptsThatNeedAllProxies = 7;
 constexpr std::chrono::seconds kTimeForProxiesToConfirm(1);
 
-// Only the metadata service can tell a proxy of the new collection. So a proxy that has lost the service would fail all
-// requests after the switch. That is no danger to the data, so a proxy that stays away does not hold the switch up for long.
-absl::Status AwaitProxiesOfSwitch(Node& node, uint64_t revision, uint32_t attempt) {
-  if (attempt > kAttemptsThatNeedAllProxies) return absl::OkStatus();
-  const std::vector<std::string> silent = node.proxies().AwaitConfirmations(revision, kTimeForProxiesToConfirm);
-  return silent.empty() ? absl::OkStatus() : Unavailable("the proxy at ", silent.front(), " does not answer");
-}
-
 struct AnswerSum {
   v1::Digest digest;
   uint64_t time = 0;
@@ -65,6 +57,8 @@ absl::Status ReshardStep::CatchUp() {
     // No fence is set while a shard of the new chunks is away.
     TERRANE_RETURN_IF_ERROR(Seal(/*after_time=*/0, Soon()).status());
     const std::chrono::nanoseconds round = calls_.Now() - began;
+    TERRANE_ASSIGN_OR_RETURN(building, FollowSchema());
+    if (!building.empty()) continue;
     TERRANE_ASSIGN_OR_RETURN(building, BuildIndexes());
     if (!building.empty()) continue;
     // A shard with a lock refuses its fence, while the others would hold their writers.
@@ -87,12 +81,29 @@ absl::Status ReshardStep::OpenFences() {
   return Advance(v1::Resharding::CATCHING_UP);
 }
 
+// Only the metadata service can tell a proxy of the new collection. So a proxy that has lost the service would fail all
+// requests after the switch. That is no danger to the data, so a proxy that stays away does not hold the switch up for long.
+absl::Status ReshardStep::AwaitProxies() const {
+  const std::vector<std::string> silent = node_.proxies().AwaitConfirmations(last_revision_, kTimeForProxiesToConfirm);
+  if (!silent.empty() && record_.attempt() <= kAttemptsThatNeedAllProxies)
+    return Unavailable("the proxy at ", silent.front(), " does not answer");
+  if (!silent.empty() && record_.by_balancer()) return InvalidArgument("the proxy at ", silent.front(), " stays away");
+  if (!node_.proxies().HasTransactionsAt(last_revision_)) return absl::OkStatus();
+  if (SparesTransactions(record_.attempt(), node_.Setting(kTransactionWaitSetting)))
+    return Unavailable("transactions are open");
+  return record_.by_balancer() ? InvalidArgument("long transactions or snapshots were always in use")
+                               : absl::OkStatus();
+}
+
 absl::Status ReshardStep::Switch() {
-  const uint64_t before = node_.Read([](const State& state) { return state.revision().value(); });
   TERRANE_RETURN_IF_ERROR(Advance(v1::Resharding::SWITCHING));
-  const absl::Status heard = AwaitProxiesOfSwitch(node_, before + 1, record_.attempt());
+  const absl::Status heard = AwaitProxies();
   absl::StatusOr<v1::MetadataCommand::AdvanceResharding> proof = heard.ok() ? FenceAndProve() : heard;
-  if (proof.ok()) return Advance(v1::Resharding::SWITCHED, *std::move(proof));
+  if (proof.ok()) {
+    absl::Status switched = Advance(v1::Resharding::SWITCHED, *proof);
+    if (!absl::IsAborted(switched)) return switched;
+    proof = std::move(switched);
+  }
   // Duplicates show only behind the fences, so no later step would meet them.
   if (absl::IsInvalidArgument(proof.status())) return proof.status();
   v1::MetadataCommand::AdvanceResharding failure;
@@ -130,12 +141,34 @@ absl::StatusOr<v1::MetadataCommand::AdvanceResharding> ReshardStep::FenceAndProv
   v1::MetadataCommand::AdvanceResharding proof;
   *proof.mutable_source_digest() = fenced.digest;
   TERRANE_ASSIGN_OR_RETURN(*proof.mutable_target_digest(), Seal(fenced.time, deadline));
+  if (node_.CheckLevel(kVersion03Level).ok()) {
+    TERRANE_ASSIGN_OR_RETURN(*proof.mutable_new_digest(), DigestOfTarget(deadline));
+  }
   while (IsHeldAt("fencing.commit")) {
     TERRANE_RETURN_IF_ERROR(CheckStillWanted());
     TERRANE_RETURN_IF_ERROR(calls_.Sleep(kBetweenRoundsAtRest));
   }
   proof.set_pause_ms(std::chrono::duration<double, std::milli>(calls_.Now() - began).count());
   return proof;
+}
+
+// Under the new key, for backups. Nothing changes the target between its seal and the switch.
+absl::StatusOr<v1::Digest> ReshardStep::DigestOfTarget(MonotonicTime deadline) const {
+  const ShardReports reports = DescribeCollections(node_, {record_.target()}, deadline);
+  return node_.Read([&](const State& state) -> absl::StatusOr<v1::Digest> {
+    const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
+    if (target == nullptr) return Aborted("the resharding was cancelled");
+    v1::Digest sum;
+    for (const auto& [min, chunk] : target->chunks) {
+      const auto report = reports.find(chunk.shard());
+      const auto parts = report != reports.end() && report->second.ok()
+                             ? PartsOf(*report->second, chunk.copy_id(), chunk.range())
+                             : std::vector<const v1::OwnedChunk*>();
+      if (parts.empty()) return Unavailable("shard ", chunk.shard(), " does not answer");
+      AddDigest(SumOf(parts).documents(), &sum);
+    }
+    return sum;
+  });
 }
 
 absl::StatusOr<v1::Digest> ReshardStep::Seal(uint64_t after_time, MonotonicTime deadline) {

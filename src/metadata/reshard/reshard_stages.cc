@@ -6,6 +6,7 @@
 
 #include "common/base/status.h"
 #include "common/runtime/logging.h"
+#include "metadata/balancer/policy.h"
 #include "metadata/catalog/collection_steps.h"
 #include "metadata/reshard/reshard_layout.h"
 #include "metadata/reshard/reshard_step.h"
@@ -17,8 +18,14 @@ namespace {
 
 constexpr std::chrono::seconds kTimeForReshardBarrier(2);
 
-bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, WallTime now) {
-  if (now.count() - record.stage_since_ms() >= record.keep_old_ms()) return true;
+constexpr std::chrono::milliseconds kTimeToHearOfOldReads(2000);
+
+bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, const ReshardCalls& calls) {
+  const std::chrono::milliseconds keep(record.keep_old_ms());
+  const std::optional<MonotonicTime> read = calls.node().proxies().LastOldRead(record.source());
+  const bool is_unused = (!read || calls.Now() - *read >= keep) &&
+                         calls.Now() - calls.memory().leads_since >= std::min(keep, kTimeToHearOfOldReads);
+  if (is_unused && calls.node().clock()->Wall() - WallTime(record.stage_since_ms()) >= keep) return true;
   const State::CollectionEntry* const old = state.FindCollection(CollectionId(record.source()));
   if (old == nullptr) return true;
   // A shard that drains should not have to wait for them.
@@ -26,6 +33,22 @@ bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, Wal
     const v1::Shard* const shard = state.FindShard(chunk.second.shard());
     return shard == nullptr || shard->has_drain();
   });
+}
+
+// Nobody has asked for a resharding by the balancer, so it must not stay in the way.
+absl::Status CheckBalancerGoesOn(const State& state, const v1::Collection& collection, WallTime now) {
+  constexpr uint32_t kMostAttemptsOfBalancer = 20;
+  constexpr std::chrono::hours kLongestOfBalancer(6);
+  const v1::Resharding& record = collection.resharding();
+  if (!record.by_balancer() || !IsBeforeSwitch(record)) return absl::OkStatus();
+  const balancer::Policy policy = balancer::ReadPolicy([&](const std::string& name) { return state.Setting(name); });
+  if (!policy.enabled || !policy.spreads || collection.balancing().off()) return InvalidArgument("the balancer is off");
+  for (const auto& [name, shard] : state.shards()) {
+    if (shard.has_drain() && state.ChunksOfShards().contains(name)) return InvalidArgument("shard ", name, " drains");
+  }
+  const bool is_stuck =
+      record.attempt() > kMostAttemptsOfBalancer || now - WallTime(record.began_ms()) > kLongestOfBalancer;
+  return is_stuck ? InvalidArgument("it has not come to its switch in time") : absl::OkStatus();
 }
 
 }  // namespace
@@ -36,8 +59,8 @@ ReshardOutcome RunReshardStage(ReshardCalls* calls, CollectionId collection) {
     return node.Read([&](const State& state) {
       const State::CollectionEntry* const entry = state.FindCollection(collection);
       if (entry == nullptr) return v1::Collection();
-      const bool is_due = KeepsOldDocuments(entry->record) &&
-                          MayRemoveOldDocuments(state, entry->record.resharding(), node.clock()->Wall());
+      const bool is_due =
+          KeepsOldDocuments(entry->record) && MayRemoveOldDocuments(state, entry->record.resharding(), *calls);
       return IsBeingResharded(entry->record) || is_due ? entry->record : v1::Collection();
     });
   };
@@ -48,7 +71,9 @@ ReshardOutcome RunReshardStage(ReshardCalls* calls, CollectionId collection) {
   const v1::Collection carrier = read();
   if (carrier.resharding().id() != id) return {id, absl::OkStatus()};
   ReshardStep step(calls, carrier);
-  const absl::Status status = step.Run();
+  absl::Status status =
+      node.Read([&](const State& state) { return CheckBalancerGoesOn(state, carrier, node.clock()->Wall()); });
+  if (status.ok()) status = step.Run();
   const bool is_hopeless = absl::IsInvalidArgument(status) || absl::IsOutOfRange(status) ||
                            rpc::ReasonOf(status) == v1::ErrorDetail::DIGEST_MISMATCH;
   if (!is_hopeless) return {id, status};
@@ -91,7 +116,7 @@ absl::Status ReshardStep::Advance(v1::Resharding::Stage to, v1::MetadataCommand:
   *details.mutable_progress() = progress_;
   v1::MetadataCommand command;
   *command.mutable_advance_resharding() = std::move(details);
-  TERRANE_RETURN_IF_ERROR(calls_.Commit(std::move(command)));
+  TERRANE_ASSIGN_OR_RETURN(last_revision_, calls_.Commit(std::move(command)));
   if (to != record_.stage())
     LogInfo("resharding", "enters a stage", {{"id", record_.id()}, {"stage", v1::Resharding::Stage_Name(to)}});
   record_.set_stage(to);

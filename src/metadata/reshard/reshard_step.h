@@ -43,6 +43,10 @@ class ReshardStep {
 
   // reshard_stage_prepare.cc
   absl::Status Prepare();
+  // Lets `advance` pass on the indexes and options that `source` has.
+  absl::Status AddSchema(const v1::Collection& source, v1::MetadataCommand::AdvanceResharding* advance) const;
+  // Gives the target the indexes and options that have changed. Returns what it waits for, for people. Empty: it has all.
+  absl::StatusOr<std::string> FollowSchema();
   absl::StatusOr<std::vector<std::string>> ChooseShards();
   absl::StatusOr<std::vector<std::string>> ChooseSplitPoints(const document::ShardKeyPattern& pattern, size_t shards);
   absl::StatusOr<std::vector<std::string>> SampleKeys();
@@ -78,6 +82,8 @@ class ReshardStep {
   absl::Status CatchUp();
   absl::Status OpenFences();
   absl::Status Switch();
+  absl::Status AwaitProxies() const;
+  absl::StatusOr<v1::Digest> DigestOfTarget(MonotonicTime deadline) const;
   absl::StatusOr<v1::MetadataCommand::AdvanceResharding> FenceAndProve();
   absl::StatusOr<v1::Digest> Seal(uint64_t after_time, MonotonicTime deadline);
 
@@ -87,7 +93,8 @@ class ReshardStep {
   const bool relays_ = !node_.CheckLevel(kDirectReshardingLevel).ok();
   v1::Resharding record_;
   v1::ReshardingProgress& progress_ = *record_.mutable_progress();
-  bool has_old_lock_ = false;  // in the last answers to CopyChanges
+  uint64_t last_revision_ = 0;  // of the last Advance
+  bool has_old_lock_ = false;   // in the last answers to CopyChanges
 };
 
 }  // namespace terrane::metadata

@@ -60,6 +60,7 @@ void Resharder::Run() {
 }
 
 Resharder::Pause Resharder::RunSteps(Term term) {
+  if (std::exchange(memory_.term, term) != term) memory_.leads_since = node_.clock()->Now();
   const std::vector<uint32_t> collections = node_.Read([](const State& state) {
     std::vector<uint32_t> ids;
     for (const State::CollectionEntry* entry : state.UnsettledCollections()) {

@@ -16,7 +16,9 @@ class Node;
 // What one step leaves to the next in this process.
 struct ReshardMemory {
   uint64_t numbers = 0;  // that it has given to entries
-  uint64_t indexed = 0;  // id of the resharding whose new chunks were seen to have all indexes
+  uint64_t indexed = 0;  // schema revision of the new collection whose chunks were seen to have all indexes
+  Term term;
+  MonotonicTime leads_since{};  // in that term
 };
 
 // Thread-safe. Only Stop blocks. `node` must outlive this object.

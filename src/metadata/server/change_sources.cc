@@ -61,6 +61,7 @@ void AddNamesInScope(const State& state, std::string_view scope, uint64_t from, 
     name.set_renamed_to(change->renamed_to());
     name.set_database_ended(change->database_ended());
     name.set_resharded(change->resharded());
+    name.set_has_key_switch(change->has_key_switch());
     name.set_dropped_target(change->dropped_target());
   }
   for (const uint32_t id : ids) {

@@ -223,7 +223,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
   grpc::ServerUnaryReactor* ConfirmRoutes(grpc::CallbackServerContext* context, const v1::ConfirmRoutesRequest* request,
                                           v1::ConfirmRoutesResponse*) override {
     return rpc::RunUnary(context, nullptr, [=, this](const rpc::Call&, const rpc::Done& done) {
-      node_.proxies().Confirm(request->watcher(), request->revision());
+      node_.proxies().Confirm(*request, node_.clock()->Now());
       done(absl::OkStatus());
     });
   }

@@ -70,6 +70,11 @@ class PlacementService final : public v1::Placement::CallbackService {
       return SpreadByHand(node_, surveyor_.queries_of(), *request, deadline);
     });
   }
+  Reactor* PlanArrival(Context* context, const v1::PlanArrivalRequest* request,
+                       v1::PlanArrivalResponse* response) override {
+    return Serve(context, response,
+                 [=, this](MonotonicTime deadline) { return PlanArrivalNow(node_, surveyor_, *request, deadline); });
+  }
   Reactor* TagShard(Context* context, const v1::TagShardRequest* request, v1::TagShardResponse* response) override {
     return Serve(context, response,
                  [=, this](MonotonicTime deadline) { return Poked(ChangeTags(*request, deadline)); });
@@ -108,7 +113,7 @@ class PlacementService final : public v1::Placement::CallbackService {
   absl::StatusOr<v1::PlacementPlan> PlanNow(const v1::GetPlanRequest& request, MonotonicTime deadline) {
     if (request.added_shards() < 0 || request.added_shards() > kMostImaginedShards)
       return InvalidArgument("added_shards must lie between 0 and ", kMostImaginedShards);
-    TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor_.Take(deadline));
+    TERRANE_ASSIGN_OR_RETURN(Survey survey, surveyor_.Take(deadline, request.added_shards()));
     if (!request.collection().empty()) TERRANE_RETURN_IF_ERROR(CollectionToPlace(node_, request.collection()).status());
     ImagineShards(request.added_shards(), &survey);
     return ReportPlan(survey, balancer::MakePlan(survey.snapshot, survey.policy), request.collection());
@@ -130,9 +135,11 @@ class PlacementService final : public v1::Placement::CallbackService {
     const balancer::Plan plan = balancer::MakePlan(survey.snapshot, survey.policy);
     for (std::string& sentence : balancer::Explain(survey.snapshot, survey.policy, plan, index))
       response.add_sentences(std::move(sentence));
-    if (const auto step = std::ranges::find(plan.steps, index, &balancer::Step::chunk); step != plan.steps.end()) {
-      for (std::string& cost : survey.CostsOf(*step)) response.add_sentences(std::move(cost));
-    }
+    const auto step = std::ranges::find(plan.steps, index, &balancer::Step::chunk);
+    std::vector<std::string> costs = step != plan.steps.end() ? survey.CostsOf(*step) : std::vector<std::string>();
+    if (std::string prediction = survey.PredictionFor(wanted.first); costs.empty() && !prediction.empty())
+      costs.push_back(std::move(prediction));
+    for (std::string& cost : costs) response.add_sentences(std::move(cost));
     if (const auto title = survey.titles.find(wanted.first); title != survey.titles.end())
       response.add_sentences(StrCat("It has entries of ", title->second, "."));
     if (balancer::HasHotKey(survey.snapshot, survey.policy, index)) {

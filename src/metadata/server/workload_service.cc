@@ -218,7 +218,7 @@ workload::QueryList WorkloadService::QueriesOf(const std::string& collection) {
   workload::QueryList queries;
   const TallyOfLeader::Use copy = [&](ClusterTally& sum) {
     for (const auto& [key, query] : sum.tally().queries()) {
-      if (query.shape().collection() == collection) *queries.Add() = query;
+      if (collection.empty() || query.shape().collection() == collection) *queries.Add() = query;
     }
     return absl::OkStatus();
   };

@@ -183,6 +183,7 @@ void Transition::Drop(uint32_t id, Ending ending) {
     v1::NameChange change;
     change.set_dropped(ending != Ending::kReplaced);
     change.set_resharded(ending == Ending::kReplaced && IsBeingResharded(collection));
+    change.set_has_key_switch(change.resharded() && collection.resharding().has_new_proof());
     change.set_database_ended(ending == Ending::kDroppedWithDatabase);
     NoteNameChange(collection, std::move(change));
   }

@@ -110,7 +110,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CreateIndex& command) 
     }
   }
   TERRANE_RETURN_IF_ERROR(RefuseTwin(record, command.index()));
-  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "create the index"));
+  TERRANE_RETURN_IF_ERROR(CheckMayChangeSchema(record, "create the index"));
   const uint64_t revision = Change();
   const v1::Index* const index = &AddIndex(command.index(), &record);
   record.set_schema_revision(revision);
@@ -138,7 +138,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(record.name(), " is a time series, so it keeps the index ", index->name()));
   }
-  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "drop the index"));
+  TERRANE_RETURN_IF_ERROR(CheckMayChangeSchema(record, "drop the index"));
   const uint64_t revision = Change();
   if (index->state() == v1::Index::READY) NoteSchemaChange(record, v1::SchemaChange::DROP_INDEX, ChangeOfIndex(*index));
   if (state_.feature_level() >= kVersion03Level) *out_.result.mutable_index() = *index;

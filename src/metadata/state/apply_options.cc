@@ -138,8 +138,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
     if (!command.always_announced()) return absl::OkStatus();
     Change();
   } else {
-    TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(next, "change its options"));
-    if (ReplacementOf(next.id()) != 0)
+    TERRANE_RETURN_IF_ERROR(CheckMayChangeSchema(next, "change its options"));
+    if (ReplacementOf(next.id()) != 0 && !IsBeingResharded(next))
       return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                     StrCat(next.name(), " is being sharded; change its options afterwards"));
     next.set_schema_revision(Change());

@@ -4,6 +4,7 @@
 //       +-----------+-----------+------------+--------------+--> CANCELLING -> CANCELLED
 #include <algorithm>
 
+#include "common/limits/feature_level.h"
 #include "document/shard_key.h"
 #include "metadata/state/index_variants.h"
 #include "metadata/state/transition.h"
@@ -34,7 +35,8 @@ bool IsSameShardKey(const std::string& a, const std::string& b) {
 
 bool IsSameResharding(const Record& running, const Record& wanted) {
   const auto bytes = [](const v1::Zone& zone) { return zone.SerializeAsString(); };
-  return running.kind() == wanted.kind() && IsSameShardKey(running.new_key(), wanted.new_key()) &&
+  return running.kind() == wanted.kind() && running.by_balancer() == wanted.by_balancer() &&
+         IsSameShardKey(running.new_key(), wanted.new_key()) &&
          (wanted.shards().empty() || std::ranges::equal(running.shards(), wanted.shards())) &&
          (wanted.zones().empty() || std::ranges::equal(running.zones(), wanted.zones(), {}, bytes, bytes));
 }
@@ -71,42 +73,79 @@ void PassOnPlacement(const State::CollectionEntry& source, State::CollectionEntr
   const Record& record = source.record.resharding();
   *target->record.mutable_zones() = record.zones();
   if (source.record.has_balancing()) *target->record.mutable_balancing() = source.record.balancing();
-  if (record.kind() == v1::UNSHARD) target->record.mutable_balancing()->set_never_spread(true);
+  const bool unshards_by_hand = record.kind() == v1::UNSHARD && !record.by_balancer() && record.step() == 0;
+  if (unshards_by_hand) target->record.mutable_balancing()->set_never_spread(true);
   for (auto& [min, chunk] : target->chunks) {
-    if (record.kind() == v1::UNSHARD) chunk.set_pinned(!record.shards().empty());
+    if (unshards_by_hand) chunk.set_pinned(!record.shards().empty());
     if (record.kind() == v1::REFINE) chunk.set_pinned(source.chunks.Containing(min)->pinned());
   }
 }
 
+// Null: the target has no such index `_id_` of its own.
+const v1::Index* OwnIdIndex(const v1::Collection& source, const v1::Collection& target, const v1::Index& wanted) {
+  const auto own = std::ranges::find(target.indexes(), wanted.name(), &v1::Index::name);
+  const bool fits = own != target.indexes().end() && own->unique() == wanted.unique() &&
+                    own->collation() == wanted.collation() &&
+                    std::ranges::count(source.indexes(), own->id(), &v1::Index::id) == 0;
+  return fits ? &*own : nullptr;
+}
+
 }  // namespace
+
+absl::Status Transition::GiveWay(const v1::Collection& resharded) {
+  if (IsBeforeSwitch(resharded.resharding())) {
+    Change();
+    CancelResharding(&state_.collections_[resharded.id()].record, "it has given way to a command", /*failed=*/false);
+  }
+  // Proxies and clients send the request again.
+  return Refuse(absl::StatusCode::kUnavailable, v1::ErrorDetail::WRITES_CLOSED,
+                "the balancer is ending a resharding of its own");
+}
+
+absl::Status Transition::CheckMayChangeSchema(const v1::Collection& collection, std::string_view afterwards) {
+  // The target of a resharding from an earlier level may have taken the id of the next index.
+  const v1::Resharding& record = collection.resharding();
+  const bool follows = record.target() == 0 || record.schema_revision() != 0;
+  return state_.feature_level() >= kVersion03Level && follows ? absl::OkStatus()
+                                                              : RefuseWhileResharded(collection, afterwards);
+}
 
 absl::Status Transition::RefuseWhileResharded(const v1::Collection& collection, std::string_view afterwards) {
   if (!IsBeingResharded(collection)) return absl::OkStatus();
+  if (collection.resharding().by_balancer()) return GiveWay(collection);
   return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                 StrCat(collection.name(), " is being resharded; ", afterwards, " afterwards"));
 }
 
 void Transition::EnterStage(v1::Collection* collection, Record::Stage stage) {
+  const bool gives_up_switch = collection->resharding().stage() == Record::SWITCHING && stage != Record::SWITCHED;
   collection->mutable_resharding()->set_stage(stage);
   collection->mutable_resharding()->set_stage_since_ms(now_ms_);
   out_.collections.push_back(collection->id());
-  // The proxies confirm that they can hear of the switch. At the end, they forget the old routes.
-  if (stage == Record::SWITCHING || stage == Record::DONE) *out_.delta.add_collections() = *collection;
+  // The proxies confirm that they can hear of the switch, and hold new transactions during it. At the end, they forget the
+  // old routes.
+  if (stage == Record::SWITCHING || gives_up_switch || stage == Record::DONE)
+    *out_.delta.add_collections() = *collection;
 }
 
-absl::Status Transition::CheckMayReshard(const v1::Collection& collection) {
+absl::Status Transition::CheckMayReshard(const v1::Collection& collection, const Record& wanted) {
   const auto refuse = [this](std::string why) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, std::move(why));
   };
   for (const auto& [id, other] : state_.collections_) {
     if (!IsBeingResharded(other.record)) continue;
+    if (other.record.resharding().by_balancer() && !wanted.by_balancer()) return GiveWay(other.record);
+    // A restore waits for its turn.
+    if (wanted.step() != 0)
+      return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT,
+                    StrCat(other.record.name(), " is being resharded"));
     // The caller may lack the right to know the other name.
     return refuse(id == collection.id() ? StrCat(collection.name(), " is being resharded already")
                                         : "another collection is being resharded, and only one can be at a time");
   }
   if (ReplacementOf(collection.id()) != 0) return refuse(StrCat(collection.name(), " is being sharded already"));
   TERRANE_RETURN_IF_ERROR(CheckMayShard(collection));
-  TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
+  if (wanted.step() == 0) TERRANE_RETURN_IF_ERROR(RefuseWhileClosed(collection, "reshard it"));
   if (std::ranges::any_of(collection.indexes(), IsVariant))
     return refuse(
         StrCat("terrane upgrade libraries is rebuilding indexes of ", collection.name(), "; finish it first"));
@@ -125,13 +164,15 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   v1::Collection& collection = entry->record;
   const Record& wanted = command.wanted();
   const bool is_under_way = IsBeingResharded(collection) && collection.resharding().stage() != Record::CANCELLING;
+  if (wanted.by_balancer() && !(collection.spread() && collection.balancing().has_chosen_ms()))
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN, "the collection has changed meanwhile");
   if (is_under_way ? IsSameResharding(collection.resharding(), wanted) : NeedsNoResharding(*entry, wanted)) {
     *out_.result.mutable_collection() = collection;
     if (!is_under_way) out_.result.mutable_collection()->clear_resharding();
     return absl::OkStatus();
   }
   TERRANE_RETURN_IF_ERROR(CheckExpectedZones(collection, command));
-  TERRANE_RETURN_IF_ERROR(CheckMayReshard(collection));
+  TERRANE_RETURN_IF_ERROR(CheckMayReshard(collection, wanted));
   if (const absl::Status fits = CheckKindOfResharding(collection, wanted); !fits.ok())
     return Refuse(fits.code(), v1::ErrorDetail::UNKNOWN, std::string(MessageOf(fits)));
   TERRANE_RETURN_IF_ERROR(CheckSplitPoints(wanted.split_points()));
@@ -153,6 +194,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   record.set_max_pause_ms(wanted.max_pause_ms());
   record.set_keep_old_ms(wanted.keep_old_ms());
   record.set_began_ms(now_ms_);
+  record.set_step(wanted.step());
+  record.set_by_balancer(wanted.by_balancer());
+  if (wanted.by_balancer()) collection.mutable_balancing()->set_chosen_ms(now_ms_);
   EnterStage(&collection, Record::PREPARING);
   *out_.result.mutable_collection() = collection;
   return absl::OkStatus();
@@ -210,13 +254,10 @@ void Transition::CancelResharding(v1::Collection* collection, const std::string&
   EnterStage(collection, Record::CANCELLING);
 }
 
-absl::Status Transition::CreateReshardTarget(v1::Collection* source,
-                                             const v1::MetadataCommand::AdvanceResharding& command) {
-  TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
-  Record& record = *source->mutable_resharding();
-  v1::Collection& target =
-      AddCollection(source->name(), record.new_key(), command.shards(), command.split_points(), source->id()).record;
-  target.set_unsharded(record.kind() == v1::UNSHARD);
+void Transition::PassOnSchema(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command) {
+  v1::Collection& target = state_.collections_[source->resharding().target()].record;
+  const v1::Collection before = target;
+  target.clear_indexes();
   for (const v1::Index& index : source->indexes()) {
     // The documents of an unsharded collection are in the order of `_id` themselves.
     const bool is_outdated = command.has_id_index() || (target.unsharded() && !index.unique());
@@ -224,11 +265,31 @@ absl::Status Transition::CreateReshardTarget(v1::Collection* source,
   }
   if (!target.unsharded()) RelaxIdIndex(&target);
   if (source->has_options()) *target.mutable_options() = source->options();
-  target.set_next_index_id(source->next_index_id());
-  if (command.has_id_index()) AddIndex(command.id_index(), &target).set_state(v1::Index::READY);
+  target.set_next_index_id(std::max(source->next_index_id(), target.next_index_id()));
+  if (command.has_id_index()) {
+    const v1::Index* const own = OwnIdIndex(*source, before, command.id_index());
+    (own != nullptr ? *target.add_indexes() = *own : AddIndex(command.id_index(), &target)).set_state(v1::Index::READY);
+  }
+  if (command.schema_revision() == 0) return;
+  if (source->has_write_gate()) *target.mutable_write_gate() = source->write_gate();
+  source->set_next_index_id(target.next_index_id());
+  source->mutable_resharding()->set_schema_revision(command.schema_revision());
+  target.set_schema_revision(Change());
+  out_.collections.push_back(target.id());
+}
+
+absl::Status Transition::CreateReshardTarget(v1::Collection* source,
+                                             const v1::MetadataCommand::AdvanceResharding& command) {
+  TERRANE_RETURN_IF_ERROR(CheckChunks(command.shards(), command.split_points()));
+  Record& record = *source->mutable_resharding();
+  v1::Collection& target =
+      AddCollection(source->name(), record.new_key(), command.shards(), command.split_points(), source->id()).record;
+  target.set_unsharded(record.kind() == v1::UNSHARD);
+  target.set_spread(record.kind() == v1::SPREAD);
   record.set_target(target.id());
   record.clear_chunks();
   record.clear_split_points();
+  PassOnSchema(source, command);
   return absl::OkStatus();
 }
 
@@ -240,6 +301,11 @@ absl::Status Transition::SwitchToTarget(v1::Collection* source, const v1::Metada
   }
   v1::Collection& target = state_.collections_[source->resharding().target()].record;
   PassOnPlacement(state_.collections_[source->id()], &state_.collections_[target.id()]);
+  if (state_.feature_level() >= kVersion03Level) {
+    target.set_first_id(source->first_id() != 0 ? source->first_id() : source->id());
+    target.set_temporary(source->temporary());
+    if (command.has_new_digest()) *source->mutable_resharding()->mutable_new_proof() = command.new_digest();
+  }
   Record& record = *target.mutable_resharding() = source->resharding();
   *record.mutable_progress() = command.progress();
   *record.mutable_proof() = command.source_digest();
@@ -271,9 +337,18 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceResharding& com
   }
   if (command.to() == Record::SWITCHING && record.stopped())
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "the resharding was stopped");
-  if (changes_stage && command.to() == Record::SWITCHED) return SwitchToTarget(collection, command);
-  if (changes_stage && command.to() == Record::CREATING)
+  const bool switches = changes_stage && command.to() == Record::SWITCHED;
+  const uint64_t known_schema = switches ? record.schema_revision() : command.schema_revision();
+  const bool needs_schema = state_.feature_level() >= kVersion03Level &&
+                            (switches || known_schema != 0 || (changes_stage && command.to() == Record::CREATING));
+  if (needs_schema && known_schema != collection->schema_revision())
+    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "indexes or options have changed");
+  if (switches) return SwitchToTarget(collection, command);
+  if (changes_stage && command.to() == Record::CREATING) {
     TERRANE_RETURN_IF_ERROR(CreateReshardTarget(collection, command));
+  } else if (command.schema_revision() != 0 && record.stage() == Record::CATCHING_UP) {
+    PassOnSchema(collection, command);
+  }
   Change();
   *record.mutable_progress() = command.progress();
   if (command.to() == Record::CANCELLING) {

@@ -39,7 +39,8 @@ class Transition::Steps {
     if (id != 0 && (step == nullptr || !IsRunning(*step))) return HasEnded();
     switch (command.command_case()) {
       case Command::kDropCollection:
-        return Guard(Named(command.drop_collection().name()), Use::kDrop, step);
+        return Guard(Named(command.drop_collection().name()), Use::kDrop,
+                     RestoreOf(command.drop_collection().writer()));
       case Command::kRenameCollection:
         return CheckRename(command.rename_collection(), step);
       case Command::kShardCollection:
@@ -74,6 +75,11 @@ class Transition::Steps {
         return Release(Named(command.shard_collection().name())->id());
       case Command::kStartResharding:
         return Release(Named(command.start_resharding().collection())->id());
+      case Command::kAdvanceResharding:
+        if (const auto& advance = command.advance_resharding();
+            advance.from() == v1::Resharding::SWITCHING && advance.to() == v1::Resharding::SWITCHED)
+          Resharded(command.advance_resharding().collection_id(), id);
+        return;
       case Command::kConfigureCollection:
         return Release(id);
       case Command::kDropCollection:
@@ -96,7 +102,7 @@ class Transition::Steps {
   static uint64_t StepOf(const Command& command) {
     // At most one of them is set.
     return command.create_collection().step() | command.create_unsharded().step() | command.rename_collection().step() |
-           command.create_index().step();
+           command.create_index().step() | command.start_resharding().wanted().step();
   }
   // The collections of an interrupted restore still admit its writer, so it may go on until a successor begins.
   static bool IsRunning(const Step& step) { return step.stage() == Step::RUNNING || step.stage() == Step::INTERRUPTED; }
@@ -121,6 +127,11 @@ class Transition::Steps {
   Step* Find(uint64_t id) {
     const auto found = table_.mutable_open().find(id);
     return found == table_.mutable_open().end() ? nullptr : &found->second;
+  }
+  // Null: no restore has this writer.
+  const Step* RestoreOf(uint64_t writer) const {
+    const Step* const restore = table_.OfRestore();
+    return writer != 0 && restore != nullptr && restore->writer() == writer ? restore : nullptr;
   }
   v1::Collection& RecordOf(uint32_t id) { return state_.collections_.at(id).record; }
   // Null: it was dropped.
@@ -542,6 +553,14 @@ class Transition::Steps {
     }
     Publish(*collection);
     if (step->parts().empty()) End(*step, Step::KEPT);
+  }
+
+  void Resharded(uint32_t old_id, uint32_t new_id) {
+    for (auto& [step_id, step] : table_.mutable_open()) {
+      for (Part& part : *step.mutable_parts()) {
+        if (part.collection_id() == old_id) part.set_collection_id(new_id);
+      }
+    }
   }
 
   // Someone has dropped the collection, or has set its gate.

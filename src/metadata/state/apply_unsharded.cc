@@ -6,6 +6,21 @@
 #include "metadata/state/zone_checks.h"
 
 namespace terrane::metadata {
+namespace {
+
+// A collection without options of its own takes those of the one that it replaces. The result of $out also counts as spread
+// by whoever has spread that one.
+void InheritBalancing(const v1::Collection& replaced, v1::Collection* record) {
+  v1::BalancingOptions own = record->balancing();
+  own.clear_chosen_ms();
+  const bool has_own = record->balancing().has_chosen_ms() ? own.ByteSizeLong() > 0 : record->has_balancing();
+  if (!replaced.has_balancing() || has_own) return;
+  v1::BalancingOptions inherited = replaced.balancing();
+  if (!record->temporary()) inherited.clear_chosen_ms();
+  record->mutable_balancing()->MergeFrom(inherited);
+}
+
+}  // namespace
 
 absl::StatusOr<State::CollectionEntry*> Transition::ReadyCollection(const std::string& name) {
   const auto id = state_.names_.find(name);
@@ -23,18 +38,22 @@ absl::StatusOr<State::CollectionEntry*> Transition::ReadyCollection(const std::s
 absl::Status Transition::Apply(const v1::MetadataCommand::CreateUnsharded& command) {
   TERRANE_RETURN_IF_ERROR(CheckMayCreate(command.name(), command.writer()));
   const std::string home = state_.HomeOfDatabase(DatabaseOf(command.name()));
-  Strings shards;
-  *shards.Add() = home.empty() ? command.shard() : home;
-  TERRANE_RETURN_IF_ERROR(CheckChunks(shards, {}));
+  Strings shards = command.layout().shards();
+  const Strings& points = command.layout().split_points();
+  if (!command.has_layout()) *shards.Add() = home.empty() ? command.shard() : home;
+  TERRANE_RETURN_IF_ERROR(CheckChunks(shards, points));
   TERRANE_RETURN_IF_ERROR(CheckView(command.name(), command.options()));
-  v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, {}).record;
-  record.set_unsharded(true);
+  v1::Collection& record = AddCollection(command.name(), UnshardedKey(), shards, points).record;
+  record.set_unsharded(!command.has_layout());
+  record.set_spread(command.has_layout());
   record.set_unlisted_until_ms(command.unlisted_until_ms());
   CloseForWriter(command.writer(), &record);
   if (command.has_options()) *record.mutable_options() = command.options();
   if (command.options().has_capped_bytes())
     record.set_shard_key(document::Builder().Append(document::kInsertionField, 1).Finish());
-  if (command.has_id_index()) AddIndex(command.id_index(), &record).set_state(v1::Index::READY);
+  // In a spread collection, it is ready only with its global entries.
+  if (command.has_id_index())
+    AddIndex(command.id_index(), &record).set_state(record.spread() ? v1::Index::BUILDING : v1::Index::READY);
   for (const v1::Index& index : command.time_indexes()) AddIndex(index, &record).set_state(v1::Index::READY);
   NoteSchemaChange(record, v1::SchemaChange::CREATE);
   *out_.result.mutable_collection() = record;
@@ -54,8 +73,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
                   StrCat(command.name(), " is not sharded, so it can only be renamed within its database ",
                          "until `terrane upgrade finish`"));
   }
-  TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(record, "rename it"));
-  if (ReplacementOf(record.id()) != 0) {
+  TERRANE_RETURN_IF_ERROR(CheckMayChangeSchema(record, "rename it"));
+  const uint32_t replacement = ReplacementOf(record.id());
+  if (replacement != 0 && !IsBeingResharded(record)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is being sharded; rename it afterwards"));
   }
@@ -74,15 +94,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RenameCollection& comm
   if (taken != state_.names_.end()) {
     if (state_.feature_level() >= kVersion02Level) change.set_dropped_target(taken->second);
     // $out replaces its target in this way.
-    if (const v1::Collection& old = state_.collections_[taken->second].record;
-        old.has_balancing() && !record.has_balancing())
-      *record.mutable_balancing() = old.balancing();
+    InheritBalancing(state_.collections_[taken->second].record, &record);
     Drop(taken->second);
   }
   change.set_renamed_to(command.to());
   NoteNameChange(record, std::move(change));
   state_.names_.erase(record.name());
   record.set_name(command.to());
+  if (replacement != 0) state_.collections_[replacement].record.set_name(command.to());
   if (state_.feature_level() >= kVersion03Level) {
     record.set_name_revision(Change());
     record.set_schema_revision(record.name_revision());
@@ -99,7 +118,14 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   v1::Collection& record = entry->record;
   *out_.result.mutable_collection() = record;
   TERRANE_RETURN_IF_ERROR(CheckMayShard(record));
-  if (command.spreads() && record.spread()) return absl::OkStatus();
+  if (!command.by_balancer() && IsBeingResharded(record) && record.resharding().by_balancer()) return GiveWay(record);
+  if (command.spreads() && record.spread()) {
+    if (command.by_balancer() || !record.balancing().has_chosen_ms()) return absl::OkStatus();
+    Change();
+    record.mutable_balancing()->clear_chosen_ms();
+    *out_.result.mutable_collection() = record;
+    return absl::OkStatus();
+  }
   if (command.spreads() && !record.unsharded())
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is sharded already"));
@@ -122,6 +148,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
     Change();
     record.clear_unsharded();
     record.set_spread(command.spreads());
+    if (record.has_balancing()) record.mutable_balancing()->clear_chosen_ms();
+    if (command.by_balancer()) record.mutable_balancing()->set_chosen_ms(now_ms_);
     if (!record.spread() && RelaxIdIndex(&record)) record.set_schema_revision(Change());
     if (!record.spread()) NoteSchemaChange(record, v1::SchemaChange::SHARD);
     *out_.delta.add_collections() = record;

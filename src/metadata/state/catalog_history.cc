@@ -17,7 +17,8 @@ bool CatalogHistory::Concerns(const v1::MetadataCommand& command) {
   return command.has_collection_ready() || command.has_drop_collection() || command.has_rename_collection() ||
          command.has_shard_collection() || command.has_create_index() || command.has_drop_index() ||
          command.has_end_index_build() || command.has_configure_collection() || command.has_set_zone() ||
-         command.has_configure_balancing() || command.has_switch_libraries() || command.has_change_step();
+         command.has_configure_balancing() || command.has_switch_libraries() || command.has_change_step() ||
+         command.advance_resharding().has_new_digest();
 }
 
 void CatalogHistory::Note(const v1::Collection& collection, uint64_t time) {
@@ -28,6 +29,15 @@ void CatalogHistory::Note(const v1::Collection& collection, uint64_t time) {
   v1::Collection& noted = *change.mutable_collection();
   if (collection.state() == v1::Collection::READY) {
     noted = AsInBackups(collection);
+    // Later changes in this stage repeat it, which does no harm.
+    if (const v1::Resharding& record = collection.resharding();
+        record.stage() == v1::Resharding::SWITCHED && record.has_new_proof()) {
+      v1::KeySwitch& key_switch = *change.mutable_key_switch();
+      key_switch.set_old_id(record.source());
+      key_switch.set_old_key(record.old_key());
+      *key_switch.mutable_old_digest() = record.proof();
+      *key_switch.mutable_new_digest() = record.new_proof();
+    }
   } else {
     noted.set_id(collection.id());
     noted.set_name(collection.name());

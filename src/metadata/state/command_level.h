@@ -49,10 +49,18 @@ inline bool HasConditionOfVersion03(const v1::MetadataCommand& command) {
          !command.set_setting().others().empty() || command.update_user().may_lack_roles();
 }
 
+inline bool HasPlacementOfVersion03(const v1::MetadataCommand& command) {
+  const v1::Resharding& wanted = command.start_resharding().wanted();
+  return command.create_unsharded().has_layout() || command.shard_collection().by_balancer() ||
+         command.configure_balancing().options().has_chosen_ms() || wanted.by_balancer() || wanted.step() != 0 ||
+         command.advance_resharding().schema_revision() != 0 || command.advance_resharding().has_new_digest();
+}
+
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
   if (HasConditionOfVersion03(command) || command.remove_shard().has_lost_records()) return kVersion03Level;
+  if (HasPlacementOfVersion03(command)) return kVersion03Level;
   if (command.create_collection().step() != 0 || command.create_unsharded().step() != 0 ||
       command.rename_collection().step() != 0 || command.create_index().step() != 0)
     return kVersion03Level;

@@ -5,7 +5,7 @@
 
 namespace terrane::metadata {
 
-// Whether the collection's chunks, indexes and name must stay as they are.
+// Whether the collection's chunks must stay as they are.
 inline bool IsBeingResharded(const v1::Collection& collection) {
   const v1::Resharding::Stage stage = collection.resharding().stage();
   return collection.has_resharding() && collection.state() == v1::Collection::READY &&

@@ -75,7 +75,9 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::StartResharding& command);
   absl::Status Apply(const v1::MetadataCommand::SteerResharding& command);
   absl::Status Apply(const v1::MetadataCommand::AdvanceResharding& command);
-  absl::Status CheckMayReshard(const v1::Collection& collection);
+  absl::Status CheckMayReshard(const v1::Collection& collection, const v1::Resharding& wanted);
+  // Gives the target the indexes and options that the source has now.
+  void PassOnSchema(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
   absl::Status CreateReshardTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
   absl::Status SwitchToTarget(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command);
   void EnterStage(v1::Collection* collection, v1::Resharding::Stage stage);
@@ -84,6 +86,10 @@ class Transition {
   void CancelResharding(v1::Collection* collection, const std::string& why, bool failed);
   // `afterwards` says what to do, such as "rename it".
   absl::Status RefuseWhileResharded(const v1::Collection& collection, std::string_view afterwards);
+  // The same for changes of indexes, options and names, which a resharding follows from feature level 21 on.
+  absl::Status CheckMayChangeSchema(const v1::Collection& collection, std::string_view afterwards);
+  // Cancels a resharding that the balancer has begun. Returns an error after which the command is sent again.
+  absl::Status GiveWay(const v1::Collection& resharded);
   // apply_indexes.cc
   absl::Status Apply(const v1::MetadataCommand::CreateIndex& command);
   absl::Status Apply(const v1::MetadataCommand::DropIndex& command);

@@ -3,6 +3,7 @@
 // metadata service drops the temporary collection, which belongs to a step.
 #include <algorithm>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -20,6 +21,25 @@
 
 namespace terrane::proxy {
 namespace {
+
+// As many parts as the collection has shards, with equally many of its chunks each. nullopt: it has only one chunk.
+std::optional<v1::Layout> LayoutLike(const routing::ChunkMap& map, CollectionId collection) {
+  std::vector<const routing::ChunkRoute*> chunks;
+  std::vector<std::string> shards;
+  for (const routing::ChunkRoute* chunk = map.Find(collection, ""); chunk != nullptr;
+       chunk = chunk->range.max ? map.Find(collection, *chunk->range.max) : nullptr) {
+    chunks.push_back(chunk);
+    if (!std::ranges::contains(shards, chunk->shard)) shards.push_back(chunk->shard);
+  }
+  if (chunks.size() < 2) return std::nullopt;
+  v1::Layout layout;
+  const size_t parts = std::max<size_t>(shards.size(), 2);
+  for (size_t part = 0; part < parts; ++part) {
+    layout.add_shards(shards[part % shards.size()]);
+    if (part > 0) layout.add_split_points(chunks[part * chunks.size() / parts]->range.min);
+  }
+  return layout;
+}
 
 class OutWriter final : public PipelineWriter {
  public:
@@ -45,9 +65,13 @@ class OutWriter final : public PipelineWriter {
       request.set_step(StepId());
       *request.mutable_options() = *options_;
       request.set_meta_index(is_new_series_);
+      if (layout_) *request.mutable_layout() = *layout_;
       TERRANE_CO_RETURN_IF_ERROR(co_await Administer<v1::ConfigureCollectionResponse>(request));
     }
-    co_return co_await Create(temporary_, StepId());
+    v1::CreateUnshardedRequest request;
+    request.set_step(StepId());
+    if (layout_) *request.mutable_layout() = *layout_;
+    co_return co_await Create(temporary_, std::move(request));
   }
 
   Task<> Write(std::vector<std::string> results) override {
@@ -107,6 +131,7 @@ class OutWriter final : public PipelineWriter {
       index.clear_id();
       index.clear_state();
       index.clear_format();
+      index.clear_global();
       definitions.insert(index.SerializeAsString());
     }
     return definitions;
@@ -121,6 +146,7 @@ class OutWriter final : public PipelineWriter {
     if (routes != nullptr && !routes->looks_unsharded())
       co_return FailedPrecondition(target_,
                                    " is sharded, and only an unsharded collection can be replaced; use $merge");
+    if (!may_exist_ && routes != nullptr && step_ != nullptr) layout_ = LayoutLike(*map, routes->id);
     if (routes != nullptr && routes->options != nullptr) TERRANE_CO_RETURN_IF_ERROR(TakeOptions(routes->options));
     absl::StatusOr<std::vector<v1::Index>> indexes = co_await IndexesOf(target_);
     if (IsNoSuchCollection(indexes.status())) indexes.emplace();
@@ -186,6 +212,7 @@ class OutWriter final : public PipelineWriter {
   const std::string temporary_;
   const std::string time_series_;          // as in PipelineTarget
   const std::shared_ptr<StepOwner> step_;  // null below feature level 21
+  std::optional<v1::Layout> layout_;       // set: the target is spread, and so is its successor
   bool is_new_series_ = false;
   bool may_exist_ = false;                                // the temporary collection
   std::shared_ptr<const v1::CollectionOptions> options_;  // of the target at the beginning; null: none

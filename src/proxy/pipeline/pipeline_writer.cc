@@ -25,9 +25,7 @@ Task<> PipelineWriter::MakeWay() {
   co_return co_await Callback([&](auto then) { Contest(context_.environment(), contest, context_.deadline(), then); });
 }
 
-Task<> PipelineWriter::Create(const std::string& name, uint64_t step) {
-  v1::CreateUnshardedRequest request;
-  request.set_step(step);
+Task<> PipelineWriter::Create(const std::string& name, v1::CreateUnshardedRequest request) {
   request.set_name(name);
   const absl::Status created = co_await Administer<v1::CreateCollectionResponse>(request);
   if (!created.ok() && !absl::IsAlreadyExists(created)) co_return created;

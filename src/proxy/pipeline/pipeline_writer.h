@@ -41,8 +41,8 @@ class PipelineWriter {
   Task<> MakeWay();
   // Sets collection_; null if there is none with this name.
   Task<> Find(const std::string& name);
-  // Creates an unsharded collection unless it exists, and sets collection_. `step`: as in the request.
-  Task<> Create(const std::string& name, uint64_t step = 0);
+  // Creates an unsharded collection unless it exists, and sets collection_. `request` may have its other fields.
+  Task<> Create(const std::string& name, v1::CreateUnshardedRequest request = {});
   Task<absl::StatusOr<std::vector<v1::Index>>> IndexesOf(const std::string& name);
 
   // Asks the metadata service.

@@ -6,6 +6,7 @@
 
 #include "absl/status/status.h"
 #include "common/base/clock.h"
+#include "common/base/ids.h"
 
 namespace terrane::proxy {
 
@@ -21,6 +22,9 @@ class RouteRefresher {
   virtual void Refresh(MonotonicTime deadline, std::function<void(absl::Status)> then) = 0;
   // Starts a refresh, unless one is waiting or running.
   virtual void RefreshIfIdle() = 0;
+  // A cursor has read the old documents of a resharded collection, so the metadata service should keep them.
+  virtual void NoteOldRead(CollectionId /*collection*/) {}
+
   // Whether the metadata service has been silent for longer than an election takes. A refresh would probably fail.
   virtual bool IsServiceAway() const { return false; }
   // As Refresh, for a read that is content with the known routes while the service is away. Then `then` gets OK, perhaps

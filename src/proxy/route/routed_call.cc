@@ -141,6 +141,7 @@ void RoutedCall::Attempt() {
   const routing::ChunkRoute* route = map->Find(scope_.collection, key_);
   frozen_ = map->FindFrozen(scope_.collection) != nullptr;
   if (frozen_ && (!scope_.may_read_frozen || in_transaction())) return End(CallEnd::kAnswered, CollectionReplaced());
+  if (frozen_ && !write_) environment_->refresher->NoteOldRead(scope_.collection);
   const routing::CollectionRoutes* const collection = map->FindCollection(scope_.collection);
   const bool needs_name = scope_.name_revision && !scope_.may_read_frozen;
   const bool may_have_written = write_ && maybe_applied_ && !in_transaction();

@@ -203,6 +203,9 @@ class PlacementForwarder final : public Forwarder<v1::Placement> {
                             v1::SpreadCollectionResponse* out) override {
     return Pass(&Base::SpreadCollection, context, in, out);
   }
+  Reactor* PlanArrival(Context* context, const v1::PlanArrivalRequest* in, v1::PlanArrivalResponse* out) override {
+    return Pass(&Base::PlanArrival, context, in, out);
+  }
   Reactor* TagShard(Context* context, const v1::TagShardRequest* in, v1::TagShardResponse* out) override {
     return Pass(&Base::TagShard, context, in, out);
   }

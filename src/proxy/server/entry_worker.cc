@@ -1,7 +1,9 @@
 #include "proxy/server/entry_worker.h"
 
+#include <algorithm>
 #include <future>
 
+#include "common/runtime/machine_cores.h"
 #include "net/rpc/any_method.h"
 #include "proxy/global/entry_work.h"
 
@@ -11,12 +13,14 @@ EntryWorker::EntryWorker(rpc::LeaderClient* metadata, const StatementEnvironment
     : metadata_(*metadata),
       environment_(*environment),
       last_(environment->calls->table->Get()),
-      loop_([this] { Run(); }) {
+      loops_(static_cast<size_t>(std::max(2, CoresForThisProcess() / 2))) {
+  for (size_t number = 0; number < loops_.size(); ++number) loops_[number].Start([this, number] { Run(number); });
   environment->calls->table->AddListener([this](const auto& map) { NoteRoutes(map); });
 }
 
 void EntryWorker::Stop() {
-  loop_.Stop();
+  for (LoopThread& loop : loops_) loop.BeginStop();
+  for (LoopThread& loop : loops_) loop.Stop();
 }
 
 void EntryWorker::NoteRoutes(const std::shared_ptr<const routing::ChunkMap>& map) {
@@ -27,26 +31,31 @@ void EntryWorker::NoteRoutes(const std::shared_ptr<const routing::ChunkMap>& map
     if (now == nullptr || now->global_indexes == nullptr ||
         (old != nullptr && old->global_indexes == now->global_indexes))
       continue;
-    loop_.Poke();
+    loops_.front().Poke();
   }
 }
 
-void EntryWorker::Run() {
+void EntryWorker::Run(size_t number) {
+  LoopThread& loop = loops_[number];
   constexpr std::chrono::milliseconds kShortestPause(4);
   constexpr std::chrono::milliseconds kLongestPause(1000);
   constexpr std::chrono::milliseconds kTimeForAStep(500);
   const Clock& clock = *environment_.calls->clock;
   v1::EntryReport report;
   // Nothing happens until the routes have a global index.
-  for (std::chrono::milliseconds pause = LoopThread::kUntilPoked; loop_.Pause(pause);) {
-    pause = loop_.was_poked() ? kShortestPause : std::clamp(pause * 3 / 2, kShortestPause, kLongestPause);
+  for (std::chrono::milliseconds pause = LoopThread::kUntilPoked; loop.Pause(pause);) {
+    pause = loop.was_poked() ? kShortestPause : std::clamp(pause * 3 / 2, kShortestPause, kLongestPause);
     v1::EntryWork work;
     const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* context) {
       return rpc::CallMethod(channel.get(), context, report, &work);
     };
     if (!metadata_.Call(clock.Now() + kLongestPause, attempt).ok()) continue;
     report.Clear();
-    if (work.kind() == v1::EntryWork::NONE) continue;
+    if (work.kind() == v1::EntryWork::NONE) {
+      if (number > 0) pause = LoopThread::kUntilPoked;
+      continue;
+    }
+    if (work.kind() != v1::EntryWork::SWEEP && number + 1 < loops_.size()) loops_[number + 1].Poke();
     const MonotonicTime began = clock.Now();
     const auto done = std::make_shared<std::promise<v1::EntryReport>>();
     std::future<v1::EntryReport> result = done->get_future();

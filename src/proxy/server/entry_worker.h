@@ -1,6 +1,9 @@
 // Asks the metadata service for work on global indexes, and does it.
 #pragma once
 
+#include <memory>
+#include <vector>
+
 #include "common/runtime/loop_thread.h"
 #include "net/rpc/leader_client.h"
 #include "proxy/statement.h"
@@ -10,7 +13,7 @@ namespace terrane::proxy {
 // Thread-safe.
 class EntryWorker {
  public:
-  // Starts a thread, and listens to the routes. Both must outlive this object.
+  // Starts its threads, and listens to the routes. Both must outlive this object.
   EntryWorker(rpc::LeaderClient* metadata, const StatementEnvironment* environment);
   ~EntryWorker() { Stop(); }
 
@@ -19,12 +22,12 @@ class EntryWorker {
 
  private:
   void NoteRoutes(const std::shared_ptr<const routing::ChunkMap>& map);
-  void Run();
+  void Run(size_t number);
 
   rpc::LeaderClient& metadata_;
   const StatementEnvironment& environment_;
   std::shared_ptr<const routing::ChunkMap> last_;  // only the listener uses it
-  LoopThread loop_;
+  std::vector<LoopThread> loops_;  // the first one looks for work. Each one that gets a step of a fill wakes the next
 };
 
 }  // namespace terrane::proxy

@@ -3,6 +3,7 @@
 #include <atomic>
 #include <memory>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "common/base/random.h"
@@ -16,6 +17,7 @@
 #include "net/rpc/retry_policy.h"
 #include "proxy/server/own_cluster.h"
 #include "proxy/server/questions.h"
+#include "proxy/transaction/transaction_gate.h"
 #include "terrane/v1/metadata.stubs.h"
 
 namespace terrane::proxy {
@@ -28,20 +30,18 @@ constexpr std::chrono::milliseconds kBetweenPings{500};
 constexpr MonotonicTime kForEver = std::chrono::hours(24 * 365 * 100);
 
 // If this fails, a rename takes longer. An older metadata service does not know it.
-absl::Status Confirm(v1::Metadata::Stub& stub, const std::string& watcher, uint64_t revision) {
+absl::Status Confirm(v1::Metadata::Stub& stub, const v1::ConfirmRoutesRequest& request) {
   grpc::ClientContext context;
   context.set_deadline(std::chrono::system_clock::now() + std::chrono::milliseconds(500));
-  v1::ConfirmRoutesRequest request;
   v1::ConfirmRoutesResponse response;
-  request.set_watcher(watcher);
-  request.set_revision(revision);
   return rpc::FromGrpc(stub.ConfirmRoutes(&context, request, &response));
 }
 
 }  // namespace
 
-void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level, Questions* questions,
+void MetadataWatcher::Start(std::string endpoint, uint32_t feature_level, Questions* questions, TransactionGate* gate,
                             std::function<void()> on_away) {
+  gate_ = gate;
   on_away_ = std::move(on_away);
   questions_ = questions;
   endpoint_ = std::move(endpoint);
@@ -103,6 +103,33 @@ void MetadataWatcher::RefreshIfIdle() {
   if (stopping_ || refreshing_ || !waiting_.empty()) return;
   waiting_.push_back([](const absl::Status&) {});
   wake_.notify_all();
+}
+
+void MetadataWatcher::NoteOldRead(CollectionId collection) {
+  const std::lock_guard lock(mutex_);
+  old_reads_[collection] = Clock::System()->Now();
+}
+
+bool MetadataWatcher::SpareTransactions(const v1::WatchEvent& event) {
+  // The metadata service waits a second for the confirmation.
+  constexpr std::chrono::milliseconds kTimeForOpenTransactions(500);
+  constexpr std::chrono::milliseconds kTimeBesideThePause(2000);
+  const v1::Resharding* begun = nullptr;
+  for (const v1::Collection& collection : event.collections()) {
+    const v1::Resharding& record = collection.resharding();
+    if (record.stage() == v1::Resharding::SWITCHING) {
+      const std::pair attempt(record.id(), record.attempt());
+      if (std::exchange(switching_, attempt) != attempt) begun = &record;
+    } else if (record.id() != 0 && record.id() == switching_.first) {
+      switching_ = {};
+      begun = nullptr;
+      gate_->Open();
+    }
+  }
+  // Nobody has asked for a resharding by the balancer, so it also spares the snapshots that it would end.
+  if (begun != nullptr && begun->by_balancer() && gate_->HasSnapshots()) return false;
+  return begun == nullptr ||
+         gate_->Close(kTimeForOpenTransactions, std::chrono::milliseconds(begun->max_pause_ms()) + kTimeBesideThePause);
 }
 
 void MetadataWatcher::WatchLoop() {
@@ -183,10 +210,17 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
     ClusterClock::OfProcess().AwaitFirstAnswer();  // with routes, the proxy begins to serve
     blocks_->Apply(event);
     users_->Apply(event);
+    // So writes under a new shard key get later times than the switch, as backups expect.
+    for (const auto& [name, time] : event.name_changes().last_change()) std::ignore = hybrid_->ObserveForeign(time);
     table_->Apply(event);
     if (event.collections_size() > 0 || !event.compatibility().empty() || !event.certificates().empty() ||
-        event.has_users() || event.has_query_blocks() || event.has_request_settings())
-      Confirm(*stub, request.watcher(), event.revision()).IgnoreError();
+        event.has_users() || event.has_query_blocks() || event.has_request_settings()) {
+      v1::ConfirmRoutesRequest confirmation;
+      confirmation.set_watcher(request.watcher());
+      confirmation.set_revision(event.revision());
+      confirmation.set_has_transactions(!SpareTransactions(event));
+      Confirm(*stub, confirmation).IgnoreError();
+    }
     if (!earlier_parts.chunks().empty()) {
       // Clear() would keep the memory.
       v1::WatchEvent().Swap(&earlier_parts);
@@ -219,6 +253,8 @@ void MetadataWatcher::RefreshLoop() {
     const absl::Status status = stopping ? absl::CancelledError("the proxy is shutting down") : RefreshOnce();
     for (const auto& then : waiting) then(status);
     waiting.clear();
+    // Frequent refreshes leave no pause for the ping, which also reports the reads of old documents.
+    if (status.ok() && Clock::System()->Now() - last_ping_ > 2 * kBetweenPings) std::ignore = StreamIsSilent();
     lock.lock();
     refreshing_ = false;
     if (stopping_ && waiting_.empty()) return;
@@ -226,11 +262,18 @@ void MetadataWatcher::RefreshLoop() {
 }
 
 bool MetadataWatcher::StreamIsSilent() {
+  last_ping_ = Clock::System()->Now();
   std::unique_lock lock(mutex_);
   const std::string endpoint = watched_;
+  std::erase_if(old_reads_, [map = table_->Get()](const auto& read) { return map->FindFrozen(read.first) == nullptr; });
+  v1::ConfirmRoutesRequest ping;
+  for (const auto& [collection, time] : old_reads_) {
+    (*ping.mutable_old_reads())[collection.value()] =
+        std::chrono::duration_cast<std::chrono::milliseconds>(Clock::System()->Now() - time).count();
+  }
   lock.unlock();
   if (endpoint.empty()) return true;
-  const absl::Status answer = Confirm(*v1::Metadata::NewStub(client_->pool()->Get(endpoint)), "", 0);
+  const absl::Status answer = Confirm(*v1::Metadata::NewStub(client_->pool()->Get(endpoint)), ping);
   if (!rpc::NobodyAnswered(answer)) return false;
   client_->tracker().Failed(endpoint, answer);
   return true;

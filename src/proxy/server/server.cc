@@ -119,7 +119,7 @@ class ProxyServerImpl final : public ProxyServer {
     if (options_.audit_log.empty() && (options_.audited.logins || guard_.audits_access()))
       return InvalidArgument("audit-logins and audit-access need an audit-log, but that is off");
     watcher_ = std::make_unique<MetadataWatcher>(
-        &metadata_, &cluster_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_,
+        &metadata_, &cluster_, host_.table(), &guard_.users(), &guard_.blocks(), &timer_, &hybrid_,
         [this](std::vector<std::string> nodes) { SetMetadata(std::move(nodes)); });
     if (options_.listener == nullptr) own_loops_ = std::make_unique<frames::Loops>("proxy-loop", rpc::LoopsOfServer());
     frames::Loops* const loops = own_loops_ ? own_loops_.get() : options_.listener->loops();
@@ -161,7 +161,8 @@ class ProxyServerImpl final : public ProxyServer {
         .endpoint = server_->address(), .hybrid = &hybrid_, .pool = &metadata_pool_, .metadata = [this] {
           return metadata_endpoints_.All();
         }});
-    watcher_->Start(server_->address(), options_.feature_level, &questions_, [this] { isolation_.NoteSilence(); });
+    watcher_->Start(server_->address(), options_.feature_level, &questions_, &host_.transactions()->gate(),
+                    [this] { isolation_.NoteSilence(); });
     return absl::OkStatus();
   }
 

@@ -185,6 +185,7 @@ void Transaction::Close(State state, const absl::Status& why) {
   // The attempts of a batch have the same id, so a late end would take the claims of the next one.
   if (locking_ != v1::LOCKS_NOTHING) locks_->EndSoon();
   freshness_.reset();
+  pass_.reset();
   memory_.Force(0);
   first_shards_.reset();
   names_.reset();
@@ -203,17 +204,28 @@ void Transaction::Fail(const absl::Status& why) {
 void Transaction::BeginStatement(std::optional<int64_t> index, frames::Done then) {
   commands_.Take([this, self = shared_from_this(), index, then = std::move(then)] {
     MutexLock lock(mutex_);
-    if (state_ == State::kOpen && index && *index != statements_) {
-      Close(State::kAborted, Aborted("a statement has index ", *index, "; expected ", statements_));
-    }
-    ++statements_;
-    absl::Status status = CheckOpen();
-    const bool claims_first = status.ok() && contested_;
+    const bool enters = of_session_ && statements_ == 0;
     lock.unlock();
-    if (claims_first) return ClaimAtContested(then);
-    if (!status.ok()) commands_.Pass();
-    then(std::move(status));
+    if (!enters) return AdmitStatement(index, then);
+    environment_.transactions->gate().Enter([this, self, index, then](std::unique_ptr<TransactionGate::Pass> pass) {
+      if (const MutexLock again(mutex_); state_ == State::kOpen) pass_ = std::move(pass);
+      AdmitStatement(index, then);
+    });
   });
+}
+
+void Transaction::AdmitStatement(std::optional<int64_t> index, const frames::Done& then) {
+  MutexLock lock(mutex_);
+  if (state_ == State::kOpen && index && *index != statements_) {
+    Close(State::kAborted, Aborted("a statement has index ", *index, "; expected ", statements_));
+  }
+  ++statements_;
+  absl::Status status = CheckOpen();
+  const bool claims_first = status.ok() && contested_;
+  lock.unlock();
+  if (claims_first) return ClaimAtContested(then);
+  if (!status.ok()) commands_.Pass();
+  then(std::move(status));
 }
 
 void Transaction::SettleTime(frames::Done then) {

@@ -20,6 +20,7 @@
 #include "proxy/transaction/freshness.h"
 #include "proxy/transaction/lock_keeper.h"
 #include "proxy/transaction/sent_changes.h"
+#include "proxy/transaction/transaction_gate.h"
 #include "proxy/transaction/turns.h"
 #include "proxy/transaction/write_set.h"
 
@@ -161,6 +162,8 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   friend class CommitRun;
   friend struct InTransaction;
 
+  // BeginStatement, once the statement has its turn and the gate has let the transaction in.
+  void AdmitStatement(std::optional<int64_t> index, const frames::Done& then);
   absl::Status CheckSize() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status CheckOpen() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status FixNames() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
@@ -199,6 +202,7 @@ class Transaction final : public LockKeeper::Holder, public std::enable_shared_f
   // Another proxy may now decide, so the locks are left to their lease.
   bool has_tried_commit_ ABSL_GUARDED_BY(mutex_) = false;
   int64_t statements_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::unique_ptr<TransactionGate::Pass> pass_ ABSL_GUARDED_BY(mutex_);  // from the first statement to the end
   std::set<std::string> created_ ABSL_GUARDED_BY(mutex_);
   std::shared_ptr<StepOwner> step_ ABSL_GUARDED_BY(mutex_);
   uint64_t time_ ABSL_GUARDED_BY(mutex_);

@@ -44,8 +44,16 @@ v1::WriteAuthor AuthorOf(std::string_view session, std::string_view user, int64_
   return author;
 }
 
+TransactionGate& Transactions::gate() {
+  std::call_once(has_gate_, [this] {
+    gate_ = std::make_shared<TransactionGate>(environment_.calls->clock, environment_.calls->timer);
+  });
+  return *gate_;
+}
+
 std::shared_ptr<Transaction> Transactions::Unlisted(Transaction::Options options) {
   if (options.only_reads && options.time != 0) shard_times_.Announce();
+  if (options.only_reads) gate().NoteSnapshot();
   options.sizes = sizes_;
   options.memory = &memory_;
   return std::make_shared<Transaction>(&environment_, std::move(options));

@@ -6,6 +6,7 @@
 #include <list>
 #include <map>
 #include <memory>
+#include <mutex>
 #include <optional>
 #include <string>
 
@@ -50,6 +51,7 @@ class Transactions {
   void EndSessions(std::optional<std::string_view> session);
 
   ShardTimes& shard_times() { return shard_times_; }
+  TransactionGate& gate();
 
   // Call it after a statement, which may have taken memory.
   void Trim();
@@ -83,6 +85,8 @@ class Transactions {
   const TransactionSizes sizes_;
   Budget memory_;  // for changes
   ShardTimes shard_times_{&environment_};
+  std::once_flag has_gate_;  // the environment is not complete in the constructor
+  std::shared_ptr<TransactionGate> gate_;
   std::atomic<int> searching_aborts_{0};
   Mutex mutex_;
   Entries entries_ ABSL_GUARDED_BY(mutex_);  // the one that was idle longest comes first

@@ -22,6 +22,7 @@ Task<> AddDuplicatesInIndex(const WriteContext& context, std::shared_ptr<const O
     }
   }
   std::vector<std::string_view> names;
+  names.reserve(first_with.size());
   for (const auto& [name, insert] : first_with) names.push_back(name);
   std::ranges::sort(names);
   TERRANE_CO_ASSIGN_OR_RETURN(const auto by_name, co_await ReadEntries(context, *index, names));

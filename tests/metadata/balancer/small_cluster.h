@@ -47,14 +47,15 @@ struct SmallCluster {
   Policy policy;
 };
 
-// "0 to s2", "1 split", "2 merge", "3 spread"
+// "0 to s2", "1 split", "2 merge", "3 spread", "4 back to s1"
 inline std::vector<std::string> StepsOf(const SmallCluster& cluster, Scope scope = Scope::kEverything) {
   std::vector<std::string> steps;
   for (const Step& step : cluster.MakePlan(scope).steps) {
-    steps.push_back(StrCat(step.chunk, step.kind == Step::Kind::kMove    ? StrCat(" to s", step.target + 1)
-                                       : step.kind == Step::Kind::kSplit ? " split"
-                                       : step.kind == Step::Kind::kMerge ? " merge"
-                                                                         : " spread"));
+    steps.push_back(StrCat(step.chunk, step.kind == Step::Kind::kMove       ? StrCat(" to s", step.target + 1)
+                                       : step.kind == Step::Kind::kSplit    ? " split"
+                                       : step.kind == Step::Kind::kMerge    ? " merge"
+                                       : step.kind == Step::Kind::kUnspread ? StrCat(" back to s", step.target + 1)
+                                                                            : " spread"));
   }
   return steps;
 }

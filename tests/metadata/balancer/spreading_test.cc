@@ -7,6 +7,7 @@
 #include "common/base/random.h"
 #include "metadata/balancer/growth_watch.h"
 #include "metadata/balancer/small_cluster.h"
+#include "metadata/balancer/spread_watch.h"
 
 namespace terrane::balancer {
 namespace {
@@ -19,6 +20,9 @@ struct GrowingCluster : SmallCluster {
   GrowingCluster(int shards, int64_t megabytes, uint64_t seed = 1) : SmallCluster(shards), random(seed) {
     policy.spreads = true;
     AddUnsharded("app.users", 1, megabytes);
+  }
+  void SetCaches(int64_t megabytes) {
+    for (Shard& shard : snapshot.shards) shard.cache_bytes = megabytes * kMegabyte;
   }
   Collection& users() { return snapshot.collections[1]; }
 
@@ -36,7 +40,16 @@ struct GrowingCluster : SmallCluster {
     const auto next = snapshot.chunks.begin() + step.chunk + 1;
     EXPECT_FALSE(collection.waits);
     if (step.kind == Step::Kind::kMove) return Move(chunk, step.target);
-    if (step.kind == Step::Kind::kSpread) {
+    if (step.kind == Step::Kind::kUnspread) {
+      collection.unsharded = true;
+      collection.spread = false;
+      Move(chunk, step.target);
+      for (; snapshot.HasNext(step.chunk); snapshot.chunks.erase(snapshot.chunks.begin() + step.chunk + 1)) {
+        Move(snapshot.chunks[step.chunk + 1], step.target);
+        chunk.bytes += snapshot.chunks[step.chunk + 1].bytes;
+        chunk.load += snapshot.chunks[step.chunk + 1].load;
+      }
+    } else if (step.kind == Step::Kind::kSpread) {
       collection.unsharded = false;
       collection.spread = collection.waits = true;
     } else if (step.kind == Step::Kind::kMerge) {
@@ -141,11 +154,92 @@ TEST(SpreadingTest, SpreadsForLoadOnlyIfItLastsAndCanBeDivided) {
   cluster.snapshot.chunks[0].shape = Shape::kSpread;
   EXPECT_THAT(StepsOf(cluster), IsEmpty());
   cluster.users().long_busy = true;
+  cluster.users().relief = 1.4;
+  EXPECT_THAT(StepsOf(cluster), IsEmpty()) << "it would not pay";
+  cluster.users().relief = 2;
   GrowingCluster ascending = cluster;
   ascending.snapshot.chunks[0].shape = Shape::kWandering;
   EXPECT_THAT(StepsOf(ascending), IsEmpty());
   ASSERT_TRUE(cluster.Settle());
   EXPECT_NEAR(cluster.MakePlan().now[1].load, 3000, 500);
+}
+
+TEST(SpreadingTest, SpreadsForBytesOnlyWhatPaysOrMust) {
+  GrowingCluster cluster(3, 600);
+  cluster.AddUnsharded("app.sessions", 1, 300);
+  cluster.SetCaches(1000);
+  EXPECT_THAT(StepsOf(cluster), IsEmpty());
+  const auto needs = [&] {
+    std::vector<std::pair<ChunkIndex, Step::Need>> all;
+    for (const Step& step : cluster.MakePlan().steps) all.emplace_back(step.chunk, step.need);
+    return all;
+  };
+  cluster.SetCaches(800);
+  EXPECT_THAT(needs(), ElementsAre(std::pair(0U, Step::Need::kCache)));
+  cluster.snapshot.collections[2].relief = 2;
+  EXPECT_THAT(needs(), ElementsAre(std::pair(1U, Step::Need::kPays))) << "the rest then fits";
+  cluster.snapshot.collections[2].held = true;
+  cluster.SetCaches(1000);
+  EXPECT_THAT(needs(), IsEmpty());
+  cluster.snapshot.shards[0].used_bytes = 7500 * kMegabyte;
+  EXPECT_THAT(needs(), ElementsAre(std::pair(0U, Step::Need::kDisk)));
+}
+
+TEST(SpreadingTest, TakesBackASpreadThatHasStoppedPayingIfItFits) {
+  const std::vector<std::function<void(GrowingCluster&)>> reasons = {
+      [](GrowingCluster& c) { c.policy.spreads = false; },
+      [](GrowingCluster& c) { c.users().long_unpaying = false; },
+      [](GrowingCluster& c) { c.users().held = true; },
+      [](GrowingCluster& c) { c.users().off = true; },
+      [](GrowingCluster& c) { c.snapshot.reshards = true; },
+      [](GrowingCluster& c) { c.snapshot.chunks[1].pinned = true; },
+      [](GrowingCluster& c) { c.SetCaches(1100); },
+      [](GrowingCluster& c) { c.snapshot.shards[1].used_bytes = 6000 * kMegabyte; },
+  };
+  for (size_t i = 0; i < reasons.size(); ++i) {
+    GrowingCluster cluster(2, 300);
+    cluster.users().unsharded = false;
+    cluster.users().spread = cluster.users().long_unpaying = true;
+    cluster.Add(2, 300);
+    cluster.AddUnsharded("app.roles", 2, 1);
+    cluster.SetCaches(2000);
+    ASSERT_THAT(StepsOf(cluster), ElementsAre("0 back to s2"));
+    reasons[i](cluster);
+    EXPECT_THAT(StepsOf(cluster), IsEmpty()) << i;
+  }
+}
+
+TEST(SpreadingTest, ChangesACollectionAtMostTwiceInADayOfShiftingTraffic) {
+  constexpr std::chrono::minutes kBetweenRounds(5);
+  int all_changes = 0;
+  for (uint64_t seed = 1; seed <= 50; ++seed) {
+    GrowingCluster cluster(4, 100, seed);
+    cluster.SetCaches(1000);
+    SpreadWatch watch;
+    std::optional<std::chrono::minutes> chosen;
+    std::vector<std::chrono::minutes> changes;
+    double load = 0;
+    for (std::chrono::minutes now{0}; now < std::chrono::days(3); now += kBetweenRounds) {
+      if (cluster.random.OneIn(static_cast<int>(4 + seed))) {
+        cluster.users().relief = static_cast<double>(cluster.random.Between(0, 30)) / 10;
+        load = static_cast<double>(cluster.random.Between(0, 8000));
+      }
+      for (Chunk& chunk : cluster.snapshot.chunks) {
+        chunk.load = static_cast<float>(load) * static_cast<float>(chunk.bytes) / static_cast<float>(100 * kMegabyte);
+        chunk.shape = Shape::kSpread;
+      }
+      watch.Judge(cluster.policy, now, load, chosen.transform([&](auto then) { return now - then; }), &cluster.users());
+      const bool was_spread = cluster.users().spread;
+      std::vector<Step> steps = cluster.MakePlan().steps;
+      std::ranges::sort(steps, std::greater(), &Step::chunk);
+      for (const Step& step : steps) cluster.CarryOut(step);
+      cluster.users().waits = false;
+      if (cluster.users().spread != was_spread) changes.push_back(*(chosen = now));
+    }
+    for (size_t i = 2; i < changes.size(); ++i) EXPECT_GE(changes[i] - changes[i - 2], std::chrono::days(1)) << seed;
+    all_changes += static_cast<int>(changes.size());
+  }
+  EXPECT_GT(all_changes, 150) << "the traffic must make it change its mind";
 }
 
 TEST(SpreadingTest, DrainsADatabaseThatFitsOnlyInParts) {

@@ -69,6 +69,7 @@ TEST_F(OutcomesTest, FindsACommitAndKeepsOutOneThatItHasCalledAborted) {
 
 TEST_F(OutcomesTest, OutlastsEachChangeOfTheCollection) {
   StartWithOtherProxy();
+  ASSERT_EQ(cluster_->Terrane({"settings", "set", "resharding.transaction_wait_seconds", "0"}).exit, 0);
   for (const char* change :
        {"{'renameCollection': 't.c', 'to': 't.renamed', '$db': 'admin'}", "{'drop': 'c'}",
         "{'shardCollection': 't.c', 'key': {'_id': 'hashed'}, '$db': 'admin'}",

@@ -115,6 +115,7 @@ absl::StatusOr<int> WatchResharding(Cli& cli, client::Client& client, const Resh
     if (absl::IsNotFound(shown)) return Aborted(options.name, " was dropped meanwhile");
     if (!shown.ok())
       return MakeStatus(shown.code(), "cannot look at the resharding: ", MessageOf(shown), "; ", continues);
+    if (!status.has_resharding()) return Aborted(options.name, " was replaced meanwhile, for example by $out");
     if (status.resharding().id() != id) return Aborted("another resharding of ", options.name, " has begun meanwhile");
   }
   progress.Erase();
