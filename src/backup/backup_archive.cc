@@ -90,9 +90,9 @@ absl::StatusOr<v1::BackupArchive> ReadArchive(const BackupStore& store) {
 absl::StatusOr<v1::BackupArchive> PeekAtArchive(const BackupStore& store) {
   v1::BackupArchive archive;
   TERRANE_RETURN_IF_ERROR(ReadManifestJson(store, "", &archive).status());
-  if (archive.format() > kShardFilesFormat) {
+  if (archive.format() > kKeySwitchFormat) {
     return FailedPrecondition("the backup has format ", archive.format(), ", and this program reads up to ",
-                              kShardFilesFormat, ": use a newer version");
+                              kKeySwitchFormat, ": use a newer version");
   }
   if (archive.format() == kSingleCopyFormat && archive.bases().empty()) return archive;
   if (archive.format() == kArchiveFormat && archive.cluster().empty())
@@ -108,6 +108,7 @@ absl::Status WriteArchive(BackupStore& store, v1::BackupArchive archive) {
   const bool is_for_older_programs =
       !store.seal().encrypts() && std::ranges::none_of(archive.bases(), IsWrittenByShards);
   archive.set_format(is_for_older_programs ? kArchiveFormat : kShardFilesFormat);
+  if (std::ranges::any_of(archive.bases(), &v1::ArchivedBase::key_switches)) archive.set_format(kKeySwitchFormat);
   archive.clear_crc32c();
   archive.clear_signature();
   archive.set_wrapped_key(store.seal().wrapped_key());

@@ -195,7 +195,7 @@ absl::Status ArchiveChangesByShards(client::Client& client, ShardJobs& jobs, Arc
                            GetHistory(client, base.until_time(), EndOfMoment(until_ms), call));
   absl::Status goes_on;
   for (const auto& name : history.names()) {
-    if (!name.resharded()) continue;
+    if (!name.resharded() || name.has_key_switch()) continue;
     until_ms = std::min(until_ms, LastMomentBeforeResharding(name.until()));
     goes_on.Update(absl::OutOfRangeError(name.name() + " was resharded"));
   }
@@ -215,6 +215,8 @@ absl::Status ArchiveChangesByShards(client::Client& client, ShardJobs& jobs, Arc
   TERRANE_RETURN_IF_ERROR(recorder.SaveChanges(&file, until_ms, [&](v1::ArchivedBase& counted) {
     counted.set_until_time(request.until());
     counted.set_changes(counted.changes() + changes);
+    counted.set_key_switches(counted.key_switches() +
+                             std::ranges::count_if(file.catalog(), &v1::CatalogChange::has_key_switch));
     for (const v1::ShardFile& one : files) {
       counted.set_change_bytes(counted.change_bytes() + one.bytes());
       counted.set_stored_bytes(counted.stored_bytes() + one.stored_bytes());

@@ -24,6 +24,8 @@ using archive::RunJobs;
 inline constexpr uint32_t kSingleCopyFormat = 1;
 inline constexpr uint32_t kArchiveFormat = 2;
 inline constexpr uint32_t kShardFilesFormat = 3;
+// Format 3 with reshardings among its changes. Older programs would restore such a collection without its documents.
+inline constexpr uint32_t kKeySwitchFormat = 4;
 
 // Gets a line about the work so far, on any thread, one call at a time. Its error ends the work.
 using Tell = std::function<absl::Status(const std::string&)>;

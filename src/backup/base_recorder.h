@@ -15,8 +15,8 @@ namespace terrane::tools {
 // Opens a stream of all changes. Its `complete_time` is later than every write that was applied before.
 absl::StatusOr<v1::ReadChangesResponse> OpenChanges(client::Client& client, const client::CallOptions& call);
 
-// A base has a collection's documents under the old key, so it ends before the switch. A shard with a slow clock may give the
-// first new writes earlier times.
+// Without a KeySwitch, a base ends before the switch of a resharding. A shard with a slow clock may give the first new
+// writes earlier times.
 inline int64_t LastMomentBeforeResharding(uint64_t switch_time) {
   return (WallOfHybrid(switch_time) - HybridClock::kMaxAhead).count();
 }

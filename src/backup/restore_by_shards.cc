@@ -21,12 +21,9 @@ KeyRange KeysOfTarget(const LoadTarget& target) {
 
 class ChunkLoader {
  public:
-  ChunkLoader(client::Client* client, ShardJobs* jobs, const RestorePlan* plan, bool as_writes,
+  ChunkLoader(client::Client* client, ShardJobs* jobs, const RestorePlan* plan, const Load* load,
               const client::CallOptions* call, const Tell* tell)
-      : client_(*client), jobs_(*jobs), plan_(*plan), as_writes_(as_writes), call_(*call), tell_(*tell) {
-    for (const v1::Collection& collection : plan_.catalog.catalog().collections()) {
-      if (!collection.options().has_view_on()) saved_ids_[collection.name()] = collection.id();
-    }
+      : client_(*client), jobs_(*jobs), plan_(*plan), load_(*load), call_(*call), tell_(*tell) {
     for (const v1::ShardFile& file : plan_.copy.shard_files()) {
       documents_[file.collections(0)].push_back(&file);
       all_bytes_ += file.bytes();
@@ -59,8 +56,8 @@ class ChunkLoader {
     TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, call_));
     std::map<uint32_t, uint32_t> saved_ids;  // by those of the cluster
     for (const v1::Collection& collection : present.collections()) {
-      const auto saved = saved_ids_.find(collection.name());
-      if (saved != saved_ids_.end()) saved_ids[collection.id()] = saved->second;
+      const auto saved = load_.saved_ids.find(collection.name());
+      if (saved != load_.saved_ids.end()) saved_ids[collection.id()] = saved->second;
     }
     TargetsOfShards open;
     const MutexLock lock(mutex_);
@@ -110,7 +107,8 @@ class ChunkLoader {
   v1::LoadChunksRequest RequestFor(const std::vector<LoadTarget>& targets) const {
     v1::LoadChunksRequest request;
     request.set_until(EndOfMoment(plan_.moment_ms));
-    request.set_as_writes(as_writes_);
+    request.set_as_writes(load_.as_writes);
+    request.set_overwrites(load_.overwrites);
     request.set_writer(call_.writer);
     std::set<uint64_t> groups;
     std::set<uint32_t> collections;
@@ -177,10 +175,9 @@ class ChunkLoader {
   client::Client& client_;
   ShardJobs& jobs_;
   const RestorePlan& plan_;
-  const bool as_writes_;
+  const Load& load_;
   const client::CallOptions& call_;
   const Tell& tell_;
-  std::map<std::string, uint32_t> saved_ids_;                        // by name
   std::map<uint32_t, std::vector<const v1::ShardFile*>> documents_;  // by collection
   int64_t all_bytes_ = 0;
   Mutex mutex_;
@@ -191,9 +188,9 @@ class ChunkLoader {
 
 }  // namespace
 
-absl::Status LoadByShards(client::Client& client, ShardJobs& jobs, const RestorePlan& plan, bool as_writes,
+absl::Status LoadByShards(client::Client& client, ShardJobs& jobs, const RestorePlan& plan, const Load& load,
                           const client::CallOptions& call, const Tell& tell) {
-  return ChunkLoader(&client, &jobs, &plan, as_writes, &call, &tell).Run();
+  return ChunkLoader(&client, &jobs, &plan, &load, &call, &tell).Run();
 }
 
 }  // namespace terrane::tools

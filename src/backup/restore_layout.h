@@ -25,6 +25,9 @@ class RestoreLayout {
   // cluster has given them to other shards.
   const TagsOfShards& new_tags() const { return new_tags_; }
   bool HasZone(const std::string& tag) const { return zones_.contains(tag); }
+  std::vector<std::string> ShardsOf(const std::string& tag) const {
+    return HasZone(tag) ? zones_.at(tag).shards : std::vector<std::string>();
+  }
   // The shard that takes the place of a saved one, with its pinned chunks. It is in the same zones, and has the same name
   // unless both clusters have equally many shards. Empty: there is none.
   std::string SuccessorOf(const std::string& saved) const;

@@ -38,9 +38,13 @@ std::string RestoredPart::NewNameOf(const std::string& collection) const {
 }
 
 DropsOfPart DropsOfPart::Of(const RestoredPart& part, const std::vector<v1::CatalogChange>& changes) {
+  std::set<uint32_t> resharded;  // their documents live on under another id
+  for (const v1::CatalogChange& change : changes) {
+    if (change.has_key_switch()) resharded.insert(change.key_switch().old_id());
+  }
   DropsOfPart drops;
   for (const v1::CatalogChange& change : changes) {
-    if (change.collection().state() == v1::Collection::READY) continue;
+    if (change.collection().state() == v1::Collection::READY || resharded.contains(change.collection().id())) continue;
     v1::ArchivedChange drop;
     drop.set_kind(v1::ArchivedChange::DROP);
     drop.set_time(change.hybrid_time());

@@ -1,5 +1,6 @@
 #include "backup/restore_plan.h"
 
+#include <algorithm>
 #include <charconv>
 #include <map>
 #include <set>
@@ -124,14 +125,15 @@ void AddKeyMark(const v1::Chunk& chunk, uint64_t value, google::protobuf::Repeat
   mark.set_value(value);
 }
 
-// Checks the plan's change files and those of `copy`, and works out the proofs.
-absl::Status CheckAndSum(const v1::BackupManifest& copy, const CheckFiles& check, const Tell& tell, RestorePlan* plan) {
+// Checks the plan's change files and those of `copy`, and adds up the digests of the collections in `needed`.
+absl::Status CheckAndSum(const v1::Catalog& needed, const v1::BackupManifest& copy, const CheckFiles& check,
+                         const Tell& tell, RestorePlan* plan) {
   v1::CheckFilesRequest request;
   *request.mutable_document_files() = copy.shard_files();
   request.mutable_change_files()->Add(plan->change_files.begin(), plan->change_files.end());
   request.set_until(EndOfMoment(plan->moment_ms));
   std::map<std::string, uint64_t> groups;
-  for (const v1::Chunk& chunk : plan->catalog.catalog().chunks())
+  for (const v1::Chunk& chunk : needed.chunks())
     AddKeyMark(chunk, groups.try_emplace(chunk.shard(), groups.size()).first->second, request.mutable_groups());
   plan->groups.assign(request.groups().begin(), request.groups().end());
   for (int i = 0; i < plan->copy.digests_size(); ++i) {
@@ -159,7 +161,7 @@ absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::A
                                            const RestoredPart& part, bool everything, const CheckFiles& check,
                                            const Announce& announce, const Tell& tell) {
   RestorePlan plan{.moment_ms = moment_ms, .folder = FolderOfBase(base), .base = base};
-  TERRANE_ASSIGN_OR_RETURN(SavedAround saved, ReadAround(store, base, EndOfMoment(moment_ms), everything));
+  TERRANE_ASSIGN_OR_RETURN(const SavedAround saved, ReadAround(store, base, EndOfMoment(moment_ms), everything));
   TERRANE_RETURN_IF_ERROR(announce(saved.before.catalog()));
   std::vector<v1::CatalogChange> changes;
   TERRANE_RETURN_IF_ERROR(
@@ -170,16 +172,21 @@ absl::StatusOr<RestorePlan> PlanShardFiles(const BackupStore& store, const v1::A
       }));
   std::vector<const v1::Catalog*> others = {&saved.copy.catalog()};
   for (const v1::ArchivedCatalog& later : saved.later) others.push_back(&later.catalog());
-  plan.catalog = ExactCatalog(std::move(saved.before), changes, others);
+  plan.catalog = ExactCatalog(saved.before, changes, others);
   TERRANE_RETURN_IF_ERROR(NarrowToPart(part, DropsOfPart::Of(part, changes).Advice(part), &plan));
   TERRANE_RETURN_IF_ERROR(announce(plan.catalog.catalog()));
-  plan.copy = CopyOfCollections(saved.copy, plan.catalog.catalog());
+  others.push_back(&saved.before.catalog());
+  plan.formers = FindFormers(plan.catalog.catalog(), changes, others);
+  const v1::Catalog needed = WithFormers(plan.catalog.catalog(), plan.formers);
+  plan.copy = CopyOfCollections(saved.copy, needed);
   std::set<uint32_t> ids;
-  for (const v1::Collection& collection : plan.catalog.catalog().collections()) ids.insert(collection.id());
+  for (const v1::Collection& collection : needed.collections()) ids.insert(collection.id());
   std::erase_if(plan.change_files, [&](const v1::ShardFile& file) {
     return !everything && std::ranges::none_of(file.collections(), [&ids](uint32_t id) { return ids.contains(id); });
   });
-  TERRANE_RETURN_IF_ERROR(CheckAndSum(everything ? saved.copy : plan.copy, check, tell, &plan));
+  TERRANE_RETURN_IF_ERROR(CheckAndSum(needed, everything ? saved.copy : plan.copy, check, tell, &plan));
+  // A restore compares the loaded documents with the digests of the switches, and may be told to go on.
+  if (const absl::Status joined = JoinProofs(plan.formers, &plan.proofs); everything) TERRANE_RETURN_IF_ERROR(joined);
   return plan;
 }
 
@@ -230,6 +237,18 @@ absl::StatusOr<std::vector<v1::ArchivedBase>> FinishedBases(const BackupStore& s
 }
 
 }  // namespace
+
+uint32_t RestorePlan::FirstIdOf(const v1::Collection& collection) const {
+  const auto chain = formers.find(collection.id());
+  return chain == formers.end() ? collection.id() : chain->second.front().end.old_id();
+}
+
+bool RestorePlan::ChangesKey(const v1::Collection& collection) const {
+  const auto chain = formers.find(collection.id());
+  const auto differs = [&](const FormerCollection& former) { return former.end.old_key() != collection.shard_key(); };
+  const bool collates_ids = collection.unsharded() && collection.options().has_collation();
+  return chain != formers.end() && (collates_ids || std::ranges::any_of(chain->second, differs));
+}
 
 v1::Digest RestorePlan::Proof() const {
   v1::Digest total;

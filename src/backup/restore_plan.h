@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "backup/backup_archive.h"
+#include "backup/restore_formers.h"
 #include "backup/restore_part.h"
 #include "terrane/v1/backup_archive.pb.h"
 
@@ -30,9 +31,14 @@ struct RestorePlan {
   std::vector<v1::KeyMark> groups;        // the chunks that one shard has had are a group
   v1::CheckedFiles checked;               // tells for which groups a file has changes
   std::map<uint32_t, v1::Digest> proofs;  // by collection: of its documents at the moment
-  int64_t relayed_bytes = 0;              // see ShardJobs
+  FormerCollections formers;
+  int64_t relayed_bytes = 0;  // see ShardJobs
 
   bool IsWrittenByShards() const { return base && tools::IsWrittenByShards(*base); }
+  // The id under which the base has the collection's documents.
+  uint32_t FirstIdOf(const v1::Collection& collection) const;
+  // Whether the restore must reshard it: it had another key since the base, or ids that its collation may now take for equal.
+  bool ChangesKey(const v1::Collection& collection) const;
   // Of all documents at the moment.
   v1::Digest Proof() const;
   // Names backup and moment in the setting restore.unfinished.

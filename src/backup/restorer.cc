@@ -6,14 +6,17 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <span>
 #include <utility>
 
 #include "absl/strings/str_join.h"
 #include "backup/backup_archive.h"
+#include "backup/restore_arrival.h"
 #include "backup/restore_by_shards.h"
 #include "backup/restore_documents.h"
 #include "backup/restore_layout.h"
 #include "backup/restore_names.h"
+#include "backup/restore_resharding.h"
 #include "backup/restore_step.h"
 #include "client/index_builds.h"
 #include "common/base/plural.h"
@@ -123,6 +126,16 @@ class Restorer {
   // All names are taken first, so that no application creates one of the collections meanwhile.
   absl::Status CreateAndFill() {
     TERRANE_RETURN_IF_ERROR(Enter(""));
+    std::set<std::string> kept;
+    for (const v1::Collection& collection : catalog().collections()) {
+      // Nothing tells how far its reshardings and their changes have come.
+      if (plan_.formers.contains(collection.id()) && existing_.erase(collection.name()) > 0)
+        TERRANE_RETURN_IF_ERROR(Annotate(client_.DropCollection(collection.name(), AsWriter()), collection.name()));
+      if (existing_.contains(collection.name())) kept.insert(collection.name());
+    }
+    if (step_.id() != 0) {
+      TERRANE_ASSIGN_OR_RETURN(layouts_, LayOutUnsharded(client_, kept, settings_.call, &plan_));
+    }
     for (const v1::Collection& collection : catalog().collections()) {
       const absl::Status created = CreateOfItsKind(collection);
       if (absl::IsAlreadyExists(created)) return IsInTheWay(collection.name());
@@ -202,6 +215,12 @@ class Restorer {
     return absl::IsAborted(status) ? Annotate(status, "another command has continued or ended this restore") : status;
   }
 
+  // Whether an earlier attempt can have made this collection for the saved one.
+  bool MayBecome(const v1::Collection& present, const v1::Collection& saved) const {
+    const bool has_kind = present.unsharded() == saved.unsharded() || (present.spread() && saved.unsharded());
+    return plan_.formers.contains(saved.id()) || (has_kind && present.shard_key() == saved.shard_key());
+  }
+
   // Returns the stage to continue with. `earlier` is the step of the interrupted restore.
   absl::StatusOr<std::string> CheckTarget(const std::optional<v1::CatalogStep>& earlier) const {
     if (existing_.empty()) return "";
@@ -222,8 +241,7 @@ class Restorer {
       const auto saved = wanted.find(name);
       if (knows_own && saved == wanted.end()) continue;  // an application has created it since
       if (knows_own && stage != kAtIndexes && !own.contains(collection->id())) return IsInTheWay(name);
-      const bool fits = begun && saved != wanted.end() && saved->second->shard_key() == collection->shard_key() &&
-                        saved->second->unsharded() == collection->unsharded();
+      const bool fits = begun && saved != wanted.end() && MayBecome(*collection, *saved->second);
       if (settings_.resume && fits) continue;
       return FailedPrecondition("the cluster is not empty: it has ", name,
                                 fits ? ". A restore of this backup was interrupted; to continue it, add --resume"
@@ -235,8 +253,10 @@ class Restorer {
     return stage;
   }
 
-  absl::Status Configure(const std::string& name, const v1::CollectionOptions& options, bool create) {
+  absl::Status Configure(const std::string& name, const v1::CollectionOptions& options, bool create,
+                         const v1::Layout* layout = nullptr) {
     v1::ConfigureCollectionRequest request;
+    if (layout != nullptr) *request.mutable_layout() = *layout;
     v1::ConfigureCollectionResponse response;
     request.set_name(name);
     request.set_create(create);
@@ -256,28 +276,58 @@ class Restorer {
 
   absl::Status Create(const v1::Collection& collection) {
     const bool exists = existing_.contains(collection.name());
-    if (collection.options().has_view_on() || collection.options().has_capped_bytes() ||
-        (collection.unsharded() && collection.options().has_collation()))
-      return exists ? absl::OkStatus()
-                    : Configure(collection.name(), FirstOptions(collection.options()), /*create=*/true);
-    if (collection.unsharded()) {
-      v1::CreateUnshardedRequest request;
-      request.set_name(collection.name());
-      request.set_step(step_.id());
-      return exists ? absl::OkStatus() : client_.CreateUnsharded(request, settings_.call).status();
-    }
+    const auto planned = layouts_.find(collection.id());
+    const v1::Layout* const layout = planned == layouts_.end() ? nullptr : &planned->second;
     v1::RestoreCollectionRequest request;
     v1::CreateCollectionResponse response;
     request.set_name(collection.name());
     request.set_shard_key(collection.shard_key());
     request.set_spread(collection.spread());
     request.set_step(step_.id());
-    // Also if it exists, so that the next collections lie as they would without an interruption.
-    for (const v1::Chunk* saved : saved_[collection.id()].chunks) {
-      v1::Chunk& chunk = *request.add_chunks() = *saved;
-      chunk.set_shard(layout_.Place(collection, *saved));
+    if (plan_.ChangesKey(collection)) {
+      const FormerCollection& first = plan_.formers.at(collection.id()).front();
+      request.set_shard_key(first.end.old_key());
+      request.set_spread(false);
+      const std::vector<std::string> zoned = ShardsOfZones(collection);
+      for (const v1::Chunk& saved : first.chunks) {
+        const auto turn = static_cast<size_t>(request.chunks_size());
+        (*request.add_chunks() = saved)
+            .set_shard(zoned.empty() ? layout_.Place(v1::Collection(), saved) : zoned[turn % zoned.size()]);
+      }
+    } else if (layout != nullptr && layout->shards_size() > 1) {
+      request.set_spread(true);
+      for (int i = 0; i < layout->shards_size(); ++i) {
+        v1::Chunk& chunk = *request.add_chunks();
+        chunk.set_shard(layout->shards(i));
+        if (i > 0) chunk.mutable_range()->set_min(layout->split_points(i - 1));
+      }
+    } else if (collection.unsharded()) {
+      return exists ? absl::OkStatus() : CreateUnsharded(collection, layout);
+    } else {
+      // Also if it exists, so that the next collections lie as they would without an interruption.
+      for (const v1::Chunk* saved : saved_[collection.id()].chunks)
+        (*request.add_chunks() = *saved).set_shard(layout_.Place(collection, *saved));
     }
     return exists ? absl::OkStatus() : client_.Administer(request, &response, settings_.call);
+  }
+
+  // Under an earlier key, no zone fits. So its documents at least stay on the shards of all its zones. None: it has no zones.
+  std::vector<std::string> ShardsOfZones(const v1::Collection& collection) const {
+    std::set<std::string> shards;
+    for (const v1::Zone& zone : collection.zones())
+      std::ranges::copy(layout_.ShardsOf(zone.name()), std::inserter(shards, shards.end()));
+    return {shards.begin(), shards.end()};
+  }
+
+  absl::Status CreateUnsharded(const v1::Collection& collection, const v1::Layout* layout) {
+    const v1::CollectionOptions& options = collection.options();
+    if (options.has_view_on() || options.has_capped_bytes() || options.has_collation())
+      return Configure(collection.name(), FirstOptions(options), /*create=*/true, layout);
+    v1::CreateUnshardedRequest request;
+    request.set_name(collection.name());
+    request.set_step(step_.id());
+    if (layout != nullptr) *request.mutable_layout() = *layout;
+    return client_.CreateUnsharded(request, settings_.call).status();
   }
 
   absl::Status CreateOfItsKind(const v1::Collection& collection) {
@@ -288,13 +338,77 @@ class Restorer {
 
   absl::Status LoadAndProve() {
     // A cluster that is in use has backups and change streams, which must see the documents.
-    TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, /*as_writes=*/!IsWhole(), AsWriter(), tell_));
+    Load load{.as_writes = !IsWhole()};
+    for (const v1::Collection& collection : catalog().collections()) {
+      if (!collection.options().has_view_on()) load.saved_ids[collection.name()] = plan_.FirstIdOf(collection);
+    }
+    TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, load, AsWriter(), tell_));
     for (const v1::Collection& collection : catalog().collections()) {
       if (collection.options().has_view_on()) continue;
-      const auto compare = [&](bool*) { return Compare(collection, plan_.proofs[collection.id()]); };
-      TERRANE_RETURN_IF_ERROR(Annotate(jobs_.Repeat(compare), collection.name()));
+      TERRANE_RETURN_IF_ERROR(Annotate(FollowReshardings(collection), collection.name()));
+      TERRANE_RETURN_IF_ERROR(Annotate(Prove(collection, plan_.proofs[collection.id()]), collection.name()));
     }
     return Enter(kAtIndexes);
+  }
+
+  absl::Status Prove(const v1::Collection& collection, const v1::Digest& was) {
+    return jobs_.Repeat([&](bool*) { return Compare(collection, was); });
+  }
+
+  // The collection has the documents of its first switch, if there is one. This brings it to the moment.
+  absl::Status FollowReshardings(const v1::Collection& collection) {
+    const auto chain = plan_.formers.find(collection.id());
+    if (chain == plan_.formers.end()) return absl::OkStatus();
+    const auto has_last_key = [&](const FormerCollection& one) { return one.end.old_key() == collection.shard_key(); };
+    for (std::span<const FormerCollection> left = chain->second; !left.empty();) {
+      const v1::KeySwitch& end = left.front().end;
+      left = left.subspan(1);
+      TERRANE_RETURN_IF_ERROR(Prove(collection, end.old_digest()));
+      const std::string& key = left.empty() ? collection.shard_key() : left.front().end.old_key();
+      // Up to its last switch, it may have had ids that are equal under its collation.
+      const bool collates_ids = collection.unsharded() && collection.options().has_collation();
+      const bool is_last = collates_ids ? left.empty() : std::ranges::all_of(left, has_last_key);
+      if (key != end.old_key() || (collates_ids && is_last)) {
+        TERRANE_RETURN_IF_ERROR(Reshard(collection, key, is_last));
+        TERRANE_RETURN_IF_ERROR(Prove(collection, end.new_digest()));
+      }
+      const Load changes{.saved_ids = {{collection.name(), left.empty() ? collection.id() : left.front().end.old_id()}},
+                         .as_writes = true,
+                         .overwrites = true};
+      TERRANE_RETURN_IF_ERROR(LoadByShards(client_, jobs_, plan_, changes, AsWriter(), tell_));
+    }
+    return absl::OkStatus();
+  }
+
+  // The last one gives the collection the kind and the chunks of the moment.
+  absl::Status Reshard(const v1::Collection& collection, const std::string& key, bool is_last) {
+    v1::ReshardRequest request;
+    request.set_name(collection.name());
+    request.set_shard_key(key);
+    request.set_step(step_.id());
+    if (is_last && collection.unsharded()) {
+      request.set_kind(v1::UNSHARD);
+      if (layouts_.contains(collection.id())) request.add_shards(layouts_.at(collection.id()).shards(0));
+      // Afterwards only an empty collection could get it.
+      if (collection.options().has_collation()) {
+        v1::CollectionOptions collation;
+        collation.set_collation(collection.options().collation());
+        TERRANE_RETURN_IF_ERROR(Configure(collection.name(), collation, /*create=*/false));
+      }
+    } else if (is_last) {
+      if (collection.spread()) request.set_kind(v1::SPREAD);
+      for (const v1::Chunk* saved : saved_[collection.id()].chunks) {
+        if (!request.shards().empty()) request.add_split_points(saved->range().min());
+        request.add_shards(layout_.Place(collection, *saved));
+      }
+      // No catalog of the backup has the chunks of a collection that was resharded just before the moment.
+      if (saved_[collection.id()].chunks.front()->shard().empty()) request.clear_shards();
+      if (request.shards_size() == 1) request.set_chunks(1);
+    }
+    if (request.shards().empty() && !collection.unsharded()) {
+      for (std::string& shard : ShardsOfZones(collection)) request.add_shards(std::move(shard));
+    }
+    return ReshardForRestore(client_, std::move(request), settings_.call, tell_);
   }
 
   absl::Status InsertDocuments(const v1::Collection& collection) {
@@ -484,6 +598,7 @@ class Restorer {
   RestoreLayout layout_;
   std::map<std::string, const v1::Collection*> existing_;  // of present_
   std::map<uint32_t, Saved> saved_;
+  std::map<uint32_t, v1::Layout> layouts_;  // of unsharded collections
   int64_t documents_ = 0;
 };
 

@@ -327,31 +327,6 @@ def takes_a_new_base_when_a_file_is_missing(site: Site) -> None:
     assert "has not finished" in site.attempt("backup", "create", "half", "--dir", "target").stderr
 
 
-def takes_a_new_base_after_a_resharding(site: Site) -> None:
-    source = Cluster(site, secured=False)
-    orders = source.mongo().shop.orders
-    orders.insert_many({"_id": number, "k": number % 7} for number in range(100))
-    source.run("backup", "create", "backup")
-    orders.delete_one({"_id": 1})
-    before = contents(source)
-    before_ms = source.ask("backup", "create", "clock")["until_ms"]
-    # The base ends 500 ms before the switch, because clocks may differ by that much.
-    while source.ask("backup", "create", "clock")["until_ms"] <= before_ms + 500:
-        pass
-    source.run("collection", "reshard", "shop.orders", "--shard-key", '{"k": "hashed"}')
-    orders.delete_one({"_id": 2})
-    made = site.attempt("backup", "create", "backup", "--dir", "cluster")
-    assert made.returncode == 0 and "shop.orders was resharded" in made.stderr, made.stderr
-
-    target = Cluster(site, name="target", secured=False)
-    target.run("restore", "backup", "--to", moment(before_ms))
-    assert contents(target) == before
-    target.mongo().drop_database("shop")
-    target.run("restore", "backup")
-    assert contents(target) == contents(source)
-    assert '{"k": "hashed"}' in target.run("collection", "list")
-
-
 def keeps_format_1(site: Site) -> None:
     """Restores an old backup into a cluster without change streams, and backs that up."""
     fixture = str(shutil.copytree(SOURCE / "tests/fixtures/backup-format-1", site.work / "fixture"))
@@ -378,10 +353,10 @@ def keeps_format_1(site: Site) -> None:
         shop.client.drop_database("shop")
 
 
-def keeps_formats_2_and_3(site: Site) -> None:
-    """tests/fixtures has an archive of faaaf44, and an encrypted one of format 3."""
+def keeps_formats_2_to_4(site: Site) -> None:
+    """tests/fixtures has an archive of faaaf44, an encrypted one of format 3, and one with a resharding."""
     target = Cluster(site, secured=False)
-    for number in (2, 3):
+    for number in (2, 3, 4):
         key = ["--key-command", "echo the key of this fixture"] if number == 3 else []
         fixture = str(SOURCE / f"tests/fixtures/backup-format-{number}")
         site.run("backup", "verify", fixture, *key)

@@ -106,7 +106,7 @@ def refuses_damaged_backups(site: Site) -> None:
     for cause, name, change in (("its checksum is wrong", data, lambda old: old[:100] + bytes([old[100] ^ 1]) + old[101:]),
                                 ("and the manifest says", data, lambda old: old[:-1]),
                                 ("not the JSON of a manifest", "manifest.json", lambda old: old[:-20]),
-                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 3', b'"format": 4', 1)),
+                                ("use a newer version", "manifest.json", lambda old: old.replace(b'"format": 3', b'"format": 5', 1)),
                                 ("its checksum is wrong", "manifest.json", lambda old: old.replace(b'"from_ms": "', b'"from_ms": "1')),
                                 ("its checksum is wrong", "base-1/copy-000001.pb.zst", lambda old: old[1:])):
         damage(name, change)

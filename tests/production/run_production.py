@@ -89,6 +89,7 @@ import regions
 import release_fixture
 import releases
 import replica_set
+import resharded_backups
 import resources
 import restored_moments
 import rights
@@ -265,6 +266,9 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BackupFollowsChangesOfCollections": archives.follows_changes_of_collections,
     "RemovalOfAShardWaitsForASlowBackup": archives.removal_of_a_shard_waits_for_a_slow_backup,
     "TakesANewBaseWhenChangesAreLost": archives.takes_a_new_base_when_changes_are_lost,
+    "BackupsCoverEachMomentOfAResharding": resharded_backups.cover_each_moment,
+    "BackupsFollowEachKindOfResharding": resharded_backups.follow_each_kind,
+    "RestoreResumesWithinAResharding": resharded_backups.resume_within_a_resharding,
     "ReshardingSparesTransactions": quiet_reshardings.spare_transactions,
     "ReshardingFollowsIndexesAndNames": quiet_reshardings.follow_indexes_and_names,
     "ReshardingSparesCursorsAndMerges": quiet_reshardings.spare_cursors_and_merges,
@@ -287,6 +291,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BalancerSpreadsALargeCollection": spreading.balancer_spreads_a_large_collection,
     "BalancerSpreadsWhatPaysAndTakesItBack": spreading.balancer_spreads_what_pays_and_takes_it_back,
     "OutKeepsASpread": spreading.out_keeps_a_spread,
+    "RestoreSpreadsWhatDoesNotFit": spreading.restore_spreads_what_does_not_fit,
     "SpreadsACollectionByHand": spreading.spreads_a_collection_by_hand,
     "RestoreFollowsTheTagsOfTheTarget": placement.restore_follows_the_tags_of_the_target,
     "AsksBeforeAChunkLeavesItsZone": placement.asks_before_a_chunk_leaves_its_zone,
@@ -479,7 +484,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "TlsIsSwitchedOnNodeByNode": tls_switch.switches_on_node_by_node,
     "EncryptedBackupsRefuseWrongKeysAndChangedBytes": encrypted_backups.refuse_wrong_keys_and_changed_bytes,
     "RestoredMomentsHaveTheirOwnSchemas": restored_moments.have_their_own_documents_and_schemas,
-    "RestoresBackupsOfFormats2And3": archives.keeps_formats_2_and_3,
+    "RestoresBackupsOfFormats2To4": archives.keeps_formats_2_to_4,
     "RestoredCappedCollectionGoesOnAfterALaterClock": archives.capped_collection_goes_on_after_a_later_clock,
     "ArchiveContinuesAfterAnUpgrade": archives.continues_an_archive_after_an_upgrade,
     "ArchiveOfFormat2FollowsChangesOfCollections": lambda site: archives.follows_changes_of_collections(site, of_format_2=True),

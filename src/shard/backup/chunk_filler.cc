@@ -59,15 +59,23 @@ absl::Status ChunkFiller::Add(const PackedRecord& document) {
     TERRANE_RETURN_IF_ERROR(segment_->AddDocument(document.shard_key, document.id, document.value));
     return segment_->AddedBytes() < kRestoredSegmentBytes ? absl::OkStatus() : ProposeSegment();
   }
+  if (!AddWrite(document)) return absl::OkStatus();
+  return may_use_segments_ && !existing_->Valid() ? BeginSegment() : ProposeWrites();
+}
+
+absl::Status ChunkFiller::Overwrite(const PackedRecord& document) {
+  return AddWrite(document) ? ProposeWrites() : absl::OkStatus();
+}
+
+bool ChunkFiller::AddWrite(const PackedRecord& document) {
   v1::Change& change = *writes_.add_changes();
   change.set_shard_key(std::string(document.shard_key));
   change.set_id(std::string(document.id));
   change.set_document(std::string(document.value));
+  change.set_deleted(document.value.empty());
   change.set_added(is_capped_);  // there, each replica checks that
   write_bytes_ += document.shard_key.size() + document.id.size() + document.value.size();
-  if (write_bytes_ < kRestoredBytesInAnEntry && writes_.changes_size() < kRestoredDocumentsInAnEntry)
-    return absl::OkStatus();
-  return may_use_segments_ && !existing_->Valid() ? BeginSegment() : ProposeWrites();
+  return write_bytes_ >= kRestoredBytesInAnEntry || writes_.changes_size() >= kRestoredDocumentsInAnEntry;
 }
 
 absl::Status ChunkFiller::Finish() {

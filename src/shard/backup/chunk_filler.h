@@ -29,12 +29,16 @@ class ChunkFiller {
   absl::Status Begin(bool as_writes, uint64_t writer);
   // In the order of shard key and id.
   absl::Status Add(const PackedRecord& document);
+  // In the place of Add, in any order: replaces the document, or deletes it if the value is empty. Needs `as_writes`.
+  absl::Status Overwrite(const PackedRecord& document);
   absl::Status Finish();
 
  private:
   // Whether the chunk has had it before. Counts the documents that it passes.
   absl::StatusOr<bool> Exists(const PackedRecord& document);
   absl::Status CheckGate() const;
+  // Returns whether the entry is full.
+  bool AddWrite(const PackedRecord& document);
   absl::Status BeginSegment();
   absl::Status ProposeSegment();
   absl::Status ProposeWrites();

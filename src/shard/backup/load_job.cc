@@ -187,9 +187,29 @@ class LoadJob {
 
   absl::Status Load(int number) {
     const LoadTarget& target = request_.targets(number);
-    const KeyRange range = FromProto(target.chunk().range());
     ChunkFiller filler(&core_, &hold_, &files_, &target.chunk());
-    TERRANE_RETURN_IF_ERROR(filler.Begin(request_.as_writes(), request_.writer()));
+    TERRANE_RETURN_IF_ERROR(filler.Begin(request_.as_writes() || request_.overwrites(), request_.writer()));
+    TERRANE_RETURN_IF_ERROR(request_.overwrites() ? Overwrite(target, filler) : MergeWithBase(target, filler));
+    v1::JobNews news;
+    news.add_loaded(number);
+    return files_.Tell(std::move(news));
+  }
+
+  // The deletes go first, because a new `_id` may equal a deleted one under the collection's collation.
+  absl::Status Overwrite(const LoadTarget& target, ChunkFiller& filler) {
+    for (const bool deletes : {true, false}) {
+      LastChanges changes(changes_.get(), target.saved_collection_id(), FromProto(target.chunk().range()));
+      for (; changes.current() != nullptr; changes.Next()) {
+        if (changes.current()->value.empty() == deletes) TERRANE_RETURN_IF_ERROR(filler.Overwrite(*changes.current()));
+      }
+      TERRANE_RETURN_IF_ERROR(changes.status());
+      TERRANE_RETURN_IF_ERROR(filler.Finish());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status MergeWithBase(const LoadTarget& target, ChunkFiller& filler) {
+    const KeyRange range = FromProto(target.chunk().range());
     LastChanges changes(changes_.get(), target.saved_collection_id(), range);
     const auto take_change = [&] {
       absl::Status added = changes.current()->value.empty() ? absl::OkStatus() : filler.Add(*changes.current());
@@ -207,10 +227,7 @@ class LoadJob {
         }));
     while (changes.current() != nullptr) TERRANE_RETURN_IF_ERROR(take_change());
     TERRANE_RETURN_IF_ERROR(changes.status());
-    TERRANE_RETURN_IF_ERROR(filler.Finish());
-    v1::JobNews news;
-    news.add_loaded(number);
-    return files_.Tell(std::move(news));
+    return filler.Finish();
   }
 
   const Core& core_;
