@@ -9,7 +9,7 @@ foreach(test import_test follow_test mishap_test switch_test after_switch_test f
 endforeach()
 
 # terrane cutover from the MongoDB that TERRANE_MONGODB names.
-foreach(test follow_test switch_test force_test obstacle_test series_test shadow_test guide_test)
+foreach(test follow_test switch_test force_test obstacle_test arrival_test series_test shadow_test guide_test)
   add_test(NAME cutover.mongodb.${test} COMMAND /usr/bin/python3 -B ${CMAKE_CURRENT_SOURCE_DIR}/mongodb/${test}.py $<TARGET_FILE:terrane>)
   set_tests_properties(cutover.mongodb.${test} PROPERTIES TIMEOUT 1200 LABELS cluster SKIP_RETURN_CODE 77)
 endforeach()

@@ -5,10 +5,13 @@
 #include "common/base/progress.h"
 #include "common/limits/feature_level.h"
 #include "tools/commands/cutover/cli_mysql.h"
+#include "tools/cutover/mongodb/arrival.h"
 #include "tools/cutover/mongodb/checks.h"
 #include "tools/cutover/mongodb/comparison.h"
 #include "tools/cutover/mongodb/index_limits.h"
+#include "tools/cutover/mongodb/mongodb_side.h"
 #include "tools/cutover/mongodb/mongodb_source.h"
+#include "tools/cutover/mongodb/terrane_side.h"
 #include "tools/cutover/record.h"
 #include "tools/importer/mongo_uri.h"
 
@@ -48,6 +51,13 @@ absl::StatusOr<std::vector<cutover::Finding>> PlanMongodb(Cli& cli, cutover::mon
     findings.insert(findings.end(), of_limits->begin(), of_limits->end());
   } else {
     notes.push_back({.text = StrCat("the indexed values were not checked: ", MessageOf(of_limits.status()))});
+  }
+  if (has_terrane && (!record.ok() || record->state.CopiesToTerrane())) {
+    cutover::mongodb::MongodbSide source(mongodb, plan);
+    const auto places = NotesOnArrival(source, *MakeTerraneSide(**terrane, plan, /*tool=*/0));
+    if (places.ok()) findings.insert(findings.end(), places->begin(), places->end());
+    if (!places.ok())
+      notes.push_back({.text = StrCat("the room in Terrane was not checked: ", MessageOf(places.status()))});
   }
   if (std::exchange(plan.source, WithoutPassword(plan.source)) != plan.source)
     notes.push_back({.text = "the plan does not have the password", .remedy = "set TERRANE_SOURCE_PASSWORD"});

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/status.h"
+#include "tools/cutover/reopen.h"
 
 namespace terrane::cutover::mongodb {
 
@@ -42,6 +43,15 @@ absl::StatusOr<int64_t> MongodbSide::Estimate(const Schema& schema) {
   if (schema.is_time_series() && absl::IsDeadlineExceeded(answer.status())) return 0;
   TERRANE_RETURN_IF_ERROR(answer.status());
   return NumberAt(*answer, "n");
+}
+
+absl::StatusOr<int64_t> MongodbSide::EstimateBytes(const Schema& schema) {
+  if (schema.is_view()) return 0;
+  const absl::StatusOr<std::string> answer =
+      mongodb_.connection.Command(schema.database(), Builder().Append("collStats", schema.collection()));
+  // A user may lack the right. The balancer then spreads the collection while it grows.
+  if (!answer.ok() && MayPass(answer.status())) return answer.status();
+  return std::max<int64_t>(NumberAt(answer.value_or(Builder().Finish()), "size"), 0);
 }
 
 Builder MongodbSide::Find(const Schema& schema, Content content) const {

@@ -22,6 +22,7 @@ class MongodbSide final : public Side {
   const char* name() const override { return kMongodb; }
   absl::StatusOr<Catalog> ReadCatalog() override;
   absl::StatusOr<int64_t> Estimate(const Schema& schema) override;
+  absl::StatusOr<int64_t> EstimateBytes(const Schema& schema) override;
   absl::Status Probe(const Schema& schema) override;
   absl::StatusOr<std::vector<Range>> Split(const Schema& schema, int64_t most) override;
   absl::StatusOr<bool> Scan(const Schema& schema, Content content, MonotonicTime end, Range* range,

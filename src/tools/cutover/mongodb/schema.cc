@@ -168,7 +168,7 @@ Schema SchemaOf(const MongodbCollection& collection, const Plan& plan) {
 Schema SchemaOf(const v1::CollectionInfo& collection, const Plan& plan) {
   const v1::Collection& record = collection.collection();
   Schema schema{.name = record.name(),
-                .id = record.id(),
+                .id = record.first_id() != 0 ? record.first_id() : record.id(),
                 .options = record.options(),
                 .gate = record.write_gate(),
                 .documents = collection.documents()};

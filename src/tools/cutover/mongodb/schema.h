@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -22,14 +23,15 @@ struct Lack {
 };
 
 struct Schema {
-  std::string name;                // DATABASE.COLLECTION
-  int64_t id = 0;                  // stays over a rename, changes when the collection is created anew; never 0
+  std::string name;  // DATABASE.COLLECTION
+  int64_t id = 0;    // stays over a rename and a resharding, changes when the collection is created anew; never 0
   v1::CollectionOptions options;   // each that can change is set
   std::vector<v1::Index> indexes;  // without that of `_id`
   std::string shard_key;           // BSON; empty: unsharded
   std::string copied_shard_key;    // the same, unless it is left out
   std::vector<Lack> lacks;
-  bool is_refused = false;  // a lack concerns the whole collection
+  bool is_refused = false;           // a lack concerns the whole collection
+  std::optional<v1::Layout> layout;  // only for Side::Create: where it shall lie in Terrane
   // Only in Terrane.
   v1::WriteGate gate;
   bool has_id_index = false;

@@ -7,6 +7,7 @@
 #include "common/limits/stream_collection.h"
 #include "document/collection_kind.h"
 #include "document/shard_key.h"
+#include "tools/cutover/mongodb/arrival.h"
 #include "tools/cutover/reopen.h"
 
 namespace terrane::cutover::mongodb {
@@ -181,10 +182,14 @@ class Mirror {
   }
 
   absl::Status CreateCollections() {
+    std::vector<Schema> missing;
     for (const auto& [name, progress] : state_.collections) {
-      if (target_.Find(name) != nullptr) continue;
-      TERRANE_ASSIGN_OR_RETURN(const bool is_created, Try(name, target_.side.Create(origin_.catalog.at(name))));
-      if (is_created) created_.insert(name);
+      if (target_.Find(name) == nullptr) missing.push_back(origin_.catalog.at(name));
+    }
+    if (to_terrane_ && !missing.empty()) TERRANE_RETURN_IF_ERROR(LayOut(origin_.side, target_.side, &missing));
+    for (const Schema& schema : missing) {
+      TERRANE_ASSIGN_OR_RETURN(const bool is_created, Try(schema.name, target_.side.Create(schema)));
+      if (is_created) created_.insert(schema.name);
     }
     if (created_.empty()) return absl::OkStatus();
     TERRANE_RETURN_IF_ERROR(target_.Refresh());

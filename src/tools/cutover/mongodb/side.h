@@ -10,6 +10,7 @@
 
 #include "common/base/clock.h"
 #include "document/builder.h"
+#include "terrane/v1/placement.pb.h"
 #include "tools/cutover/document_writer.h"
 #include "tools/cutover/mongodb/schema.h"
 #include "tools/cutover/state.h"
@@ -35,6 +36,12 @@ class Side {
   // The collections that the plan covers.
   virtual absl::StatusOr<Catalog> ReadCatalog() = 0;
   virtual absl::StatusOr<int64_t> Estimate(const Schema& schema) = 0;
+  // Of the documents, without compression. 0: unknown.
+  virtual absl::StatusOr<int64_t> EstimateBytes(const Schema& /*schema*/) { return 0; }
+  // Where collections of these sizes should lie. Without places, the side chooses when it creates them.
+  virtual absl::StatusOr<v1::PlanArrivalResponse> PlanArrival(const v1::PlanArrivalRequest& /*request*/) {
+    return v1::PlanArrivalResponse();
+  }
   // A small read, which takes as long as those of the application.
   virtual absl::Status Probe(const Schema& schema) = 0;
 

@@ -35,6 +35,15 @@ class TerraneSide final : public Side {
 
   absl::StatusOr<int64_t> Estimate(const Schema& schema) override { return schema.documents; }
 
+  absl::StatusOr<v1::PlanArrivalResponse> PlanArrival(const v1::PlanArrivalRequest& request) override {
+    v1::PlanArrivalResponse response;
+    const absl::Status status = client_.Administer(request, &response);
+    // Below feature level 21.
+    if (absl::IsUnimplemented(status) || absl::IsFailedPrecondition(status)) return v1::PlanArrivalResponse();
+    TERRANE_RETURN_IF_ERROR(status);
+    return response;
+  }
+
   absl::Status Probe(const Schema& schema) override {
     const document::Value id = document::Value::MinKey();
     return Checked(schema, client_.FindOne(schema.name, FilterOfIds({&id, 1})).status());
@@ -106,7 +115,8 @@ class TerraneSide final : public Side {
   }
 
   absl::Status Create(const Schema& like) override {
-    if (like.copied_shard_key.empty()) return Checked(like, CreateUnsharded(like.name, like.options, writer_));
+    if (like.copied_shard_key.empty())
+      return Checked(like, CreateUnsharded(like.name, like.options, writer_, like.layout));
     if (like.options.has_collation()) return Checked(like, CreateShardedWithCollation(like));
     v1::CreateCollectionRequest request;
     request.set_name(like.name);
@@ -194,8 +204,10 @@ class TerraneSide final : public Side {
   }
 
   // With the options that cannot come later.
-  absl::Status CreateUnsharded(const std::string& name, const v1::CollectionOptions& options, uint64_t writer) {
+  absl::Status CreateUnsharded(const std::string& name, const v1::CollectionOptions& options, uint64_t writer,
+                               const std::optional<v1::Layout>& layout = std::nullopt) {
     v1::ConfigureCollectionRequest request;
+    if (layout) *request.mutable_layout() = *layout;
     request.set_name(name);
     request.set_create(true);
     request.set_writer(writer);

@@ -54,7 +54,7 @@ absl::StatusOr<std::map<std::string, int64_t>> CollectionIds(client::Client& ter
             collection.name(), " is sharded by ", field.name,
             R"(, but rows are found by their key. Create it with --shard-key '{"_id": "hashed"}')");
     }
-    ids[collection.name()] = collection.id();
+    ids[collection.name()] = collection.first_id() != 0 ? collection.first_id() : collection.id();
   }
   return ids;
 }
