@@ -47,7 +47,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "admin:shop": [("Collections/Shard Collections/Reshard Collections/SteerResharding Collections/SetWriteGate", NAMED),
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact Placement/SpreadCollection", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
-              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Changes/Read "
+              "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Placement/PlanArrival Changes/Read "
               "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
               "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),

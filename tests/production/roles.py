@@ -59,7 +59,7 @@ COMMANDS: list[tuple[str, Any]] = [
 LOOKS_AT_CLUSTER = """Diagnostics/SurveyReplicas
     Cluster/ListChunks Cluster/ListMigrations Cluster/ListSettings Cluster/ListShards Cluster/ShowMigration Cluster/Status
     Collections/ShowResharding Nodes/GetPlan Nodes/List Nodes/ListHistory Placement/ExplainChunk Placement/GetPlan Placement/ListHistory
-    Workload/GetLoad Workload/ListQueryBlocks balancerStatus listShards """
+    Placement/PlanArrival Workload/GetLoad Workload/ListQueryBlocks balancerStatus listShards """
 DB_ADMIN = """Cluster/Check Cluster/Compact Cluster/ListChunks Collections/Configure Collections/Create Collections/CreateIndex
     Collections/CreateUnsharded Collections/Drop Collections/DropIndex Collections/ListIndexes Collections/Rename Collections/ShowResharding
     Workload/ListQueries collMod collStats compact create createIndexes dbStats drop dropDatabase dropIndexes getMore listCollections

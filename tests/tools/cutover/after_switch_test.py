@@ -106,12 +106,22 @@ class AfterSwitch(CutoverCase):
             self.assertIn(part, self.cutover("status"))
         self.assertEqual(len(self.sql("SELECT * FROM t")), 1)
 
-    def test_finishes_after_a_resharding(self) -> None:
+    def reshard_without_the_tool(self, key: str) -> None:
         self.follow()
         self.cutover("switch")
         self.kill()
-        self.command("collection", "reshard", f"{self.name}.t", "--shard-key", '{"_id": "hashed"}')
-        self.assertIn("is not the collection that was switched", self.cutover("back", code=1))
+        self.db.t.insert_one({"_id": 2})
+        self.command("collection", "reshard", f"{self.name}.t", "--shard-key", key, "--allow-missing-key")
+
+    def test_goes_back_after_a_resharding_by_id(self) -> None:
+        self.reshard_without_the_tool('{"_id": "hashed"}')
+        self.db.t.insert_one({"_id": 3})
+        self.cutover("back")
+        self.assertEqual(len(self.sql("SELECT * FROM t")), 3)
+
+    def test_finishes_after_a_resharding_by_another_key(self) -> None:
+        self.reshard_without_the_tool('{"other": "hashed"}')
+        self.assertIn("rows are found by their key", self.cutover("back", code=1))
         self.assertIn("the cutover is finished", self.cutover("finish"))
 
 
