@@ -27,6 +27,7 @@ Task<> AddDuplicatesInIndex(const WriteContext& context, std::shared_ptr<const O
   std::ranges::sort(names);
   TERRANE_CO_ASSIGN_OR_RETURN(const auto by_name, co_await ReadEntries(context, *index, names));
   std::vector<routing::GlobalEntry> entries;
+  entries.reserve(by_name.size());
   for (const auto& [name, entry] : by_name) entries.push_back(entry);
   TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<std::string> keys, co_await FindHolders(context, *index, entries));
   for (size_t i = 0; i < entries.size(); ++i) {
