@@ -35,7 +35,7 @@ bool MayRemoveOldDocuments(const State& state, const v1::Resharding& record, con
   });
 }
 
-// Nobody has asked for a resharding by the balancer, so it must not stay in the way.
+// No operator has asked for the balancer's resharding, so it cancels itself rather than block other work.
 absl::Status CheckBalancerGoesOn(const State& state, const v1::Collection& collection, WallTime now) {
   constexpr uint32_t kMostAttemptsOfBalancer = 20;
   constexpr std::chrono::hours kLongestOfBalancer(6);

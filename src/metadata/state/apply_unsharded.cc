@@ -8,8 +8,8 @@
 namespace terrane::metadata {
 namespace {
 
-// A collection without options of its own takes those of the one that it replaces. The result of $out also counts as spread
-// by whoever has spread that one.
+// A collection without options of its own takes those of the one that it replaces. If the balancer has spread the replaced
+// collection, it may also take back the spread of the result of $out.
 void InheritBalancing(const v1::Collection& replaced, v1::Collection* record) {
   v1::BalancingOptions own = record->balancing();
   own.clear_chosen_ms();

@@ -126,7 +126,7 @@ bool MetadataWatcher::SpareTransactions(const v1::WatchEvent& event) {
       gate_->Open();
     }
   }
-  // Nobody has asked for a resharding by the balancer, so it also spares the snapshots that it would end.
+  // No operator has asked for the balancer's resharding, so it also waits for the snapshots that it would end.
   if (begun != nullptr && begun->by_balancer() && gate_->HasSnapshots()) return false;
   return begun == nullptr ||
          gate_->Close(kTimeForOpenTransactions, std::chrono::milliseconds(begun->max_pause_ms()) + kTimeBesideThePause);
