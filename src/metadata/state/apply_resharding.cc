@@ -339,9 +339,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::AdvanceResharding& com
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "the resharding was stopped");
   const bool switches = changes_stage && command.to() == Record::SWITCHED;
   const uint64_t known_schema = switches ? record.schema_revision() : command.schema_revision();
-  const bool needs_schema = state_.feature_level() >= kVersion03Level &&
-                            (switches || known_schema != 0 || (changes_stage && command.to() == Record::CREATING));
-  if (needs_schema && known_schema != collection->schema_revision())
+  // Without one, the leader has prepared the resharding below that level. Its schema cannot change (CheckMayChangeSchema).
+  if (known_schema != 0 && known_schema != collection->schema_revision())
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::STALE_ATTEMPT, "indexes or options have changed");
   if (switches) return SwitchToTarget(collection, command);
   if (changes_stage && command.to() == Record::CREATING) {
