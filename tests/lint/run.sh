@@ -1,8 +1,8 @@
 #!/usr/bin/env bash
 # ./dev lint: clang-tidy over C++, mypy and flake8 over Python, shellcheck over shell scripts.
-#   run.sh BUILD_DIRECTORY [--all | FILE...]
-# Without files: all that git knows, less tests/lint/exempt.txt. Without --all, clang-tidy then leaves out the units that have
-# passed with the same inputs (BUILD_DIRECTORY/passed.txt). A new checkout has no such record, so CI checks all.
+#   run.sh BUILD_DIRECTORY [--all | --turn | FILE...]
+# Without files: all that git knows, less tests/lint/exempt.txt. Without an option, clang-tidy then leaves out the units that
+# have passed with the same inputs (BUILD_DIRECTORY/passed.txt). With --turn, it checks the unchanged units in turns.
 set -euo pipefail
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 readonly BUILD=$1
@@ -11,7 +11,8 @@ shift
 # ./dev lint builds these.
 options=(--plugin "$PWD/build/lint/tests/lint/libown_code_plugin.so" --precompiled "$PWD/build/lint/tests/lint/headers.pch")
 (($#)) || options+=(--passed "$BUILD/passed.txt")
-if (($#)) && [[ $1 != --all ]]; then
+[[ ${1:-} != --turn ]] || options+=(--turn)
+if (($#)) && [[ $1 != --all && $1 != --turn ]]; then
   files=("$@")
 else
   mapfile -t files < <(git ls-files --cached --others --exclude-standard '*.cc' '*.h' '*.py' '*.sh' dev .ci/run |

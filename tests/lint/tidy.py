@@ -14,14 +14,19 @@ import subprocess
 import sys
 import tempfile
 import time
+import zlib
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from inputs import hash_of
+from inputs import hash_of, included_by
 
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
+sys.path.append(str(ROOT / "tests/build"))
+from turns import changes_of, turn_of  # noqa: E402
+
+TURNS_OF_UNCHANGED_UNITS = 3
 TIDY = "clang-tidy-22"
 CONFIG = ROOT / ".clang-tidy"
 RECORD_HEADER = "# The units that clang-tidy has passed: first file, and hash of all inputs. ./dev lint writes this file.\n"
@@ -70,6 +75,15 @@ def plan(build: Path, files: list[Path]) -> list[Unit]:
     units = [Unit(sorted(group), directory, command) for (_, directory, command), group in groups.items()]
     units += [Unit([file], *of_folder.get(file.parent, ("", ()))) for file in sorted(set(files).difference(*groups.values()))]
     return sorted(units, key=lambda unit: -sum(file.stat().st_size for file in unit.files))
+
+
+def due_units(units: list[Unit], changed: set[Path], turn: int) -> list[Unit]:
+    """Those with a changed file or that include one themselves, and the others in turns. Changed checks concern all."""
+    def is_due(unit: Unit) -> bool:
+        own = {*unit.files, *(header for file in unit.files for header in included_by(ROOT, file) if header.suffix == ".h")}
+        return bool(own & changed) or (zlib.crc32(unit.name.encode()) + turn) % TURNS_OF_UNCHANGED_UNITS == 0
+
+    return units if CONFIG in changed else list(filter(is_due, units))
 
 
 def with_precompiled(unit: Unit, headers: str | None) -> Unit:
@@ -137,6 +151,7 @@ def main() -> int:
     parser.add_argument("--plugin", help="own_code_plugin.cc, compiled")
     parser.add_argument("--precompiled", help="headers of libraries, compiled for C++23")
     parser.add_argument("--passed", type=Path, help="skip the units of this record, and write it anew")
+    parser.add_argument("--turn", action="store_true", help="only the units that recent commits have changed, and a third of the others")
     parser.add_argument("build", type=Path)
     parser.add_argument("header_filter")
     parser.add_argument("files", type=Path, nargs="*")
@@ -160,8 +175,13 @@ def main() -> int:
         print(f"lint: {'checked' if passed else 'failed'} {unit.name}{others} in {time.monotonic() - start:.0f} s\n", end="", flush=True)
         return line if passed else ""
 
+    units = plan(given.build, [file.resolve() for file in given.files])
+    if given.turn:
+        due = due_units(units, {ROOT / name for files in changes_of("HEAD") for name in files}, turn_of("HEAD"))
+        print(f"lint: {len(units) - len(due)} of {len(units)} units have not changed, and wait for their turn", flush=True)
+        units = due
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        lines = list(pool.map(line_if_passed, plan(given.build, [file.resolve() for file in given.files])))
+        lines = list(pool.map(line_if_passed, units))
     if given.passed:
         given.passed.write_text(RECORD_HEADER + "".join(sorted(lines)))
         print(f"lint: {sum(line in known for line in lines)} of {len(lines)} units had passed clang-tidy with the same inputs")
