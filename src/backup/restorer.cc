@@ -17,6 +17,7 @@
 #include "backup/restore_layout.h"
 #include "backup/restore_names.h"
 #include "backup/restore_resharding.h"
+#include "backup/restore_spread.h"
 #include "backup/restore_step.h"
 #include "client/index_builds.h"
 #include "common/base/plural.h"
@@ -27,6 +28,7 @@
 #include "common/limits/feature_level.h"
 #include "common/limits/request_settings.h"
 #include "document/collection_kind.h"
+#include "document/shard_key.h"
 #include "terrane/v1/placement.pb.h"
 
 namespace terrane::tools {
@@ -287,7 +289,7 @@ class Restorer {
     if (plan_.ChangesKey(collection)) {
       const FormerCollection& first = plan_.formers.at(collection.id()).front();
       request.set_shard_key(first.end.old_key());
-      request.set_spread(false);
+      request.set_spread(document::IsKeyOfSpread(first.end.old_key()));
       const std::vector<std::string> zoned = ShardsOfZones(collection);
       for (const v1::Chunk& saved : first.chunks) {
         const auto turn = static_cast<size_t>(request.chunks_size());
@@ -386,6 +388,7 @@ class Restorer {
     request.set_name(collection.name());
     request.set_shard_key(key);
     request.set_step(step_.id());
+    if (document::IsKeyOfSpread(key)) request.set_kind(v1::SPREAD);
     if (is_last && collection.unsharded()) {
       request.set_kind(v1::UNSHARD);
       if (layouts_.contains(collection.id())) request.add_shards(layouts_.at(collection.id()).shards(0));
@@ -485,8 +488,8 @@ class Restorer {
   }
 
   absl::Status CreateIndexes(const v1::Collection& collection) {
-    for (const v1::Index& index : collection.indexes()) {
-      if (index.state() == v1::Index::FAILED) continue;
+    TERRANE_RETURN_IF_ERROR(AllowRestoredArrays(client_, collection, settings_.call));
+    for (const v1::Index& index : IndexesToRestore(collection)) {
       v1::CreateIndexRequest request;
       request.set_collection(collection.name());
       request.set_step(step_.id());
@@ -501,7 +504,7 @@ class Restorer {
   }
 
   absl::Status AwaitIndexes(const v1::Collection& collection) {
-    if (collection.indexes().empty()) return absl::OkStatus();
+    if (IndexesToRestore(collection).empty()) return absl::OkStatus();
     const auto show = [&](const v1::IndexInfo& info) {
       return tell_(StrCat("building the index ", info.index().name(), " of ", collection.name(), ": ",
                           FormatCount(info.documents_added()), " of ", FormatCount(info.documents())));

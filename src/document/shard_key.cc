@@ -14,12 +14,14 @@
 #include "document/filter/filter_node.h"
 #include "document/key_encoding.h"
 #include "document/reference.h"
+#include "document/utf8.h"
 #include "document/validate.h"
 
 namespace terrane::document {
 namespace {
 
 constexpr size_t kMaxFields = 16;
+constexpr std::string_view kKindOfSpread = "spread";
 // If several fields have lists of values, every combination is a key. If there are more than this many, wider ranges
 // are visited instead.
 constexpr size_t kMaxCombinations = 10'000;
@@ -74,7 +76,7 @@ struct FieldTargets {
   KeyRange range;                                // otherwise: of encodings
 };
 
-FieldTargets TargetsOf(const Filter& filter, std::string_view path) {
+FieldTargets TargetsOf(const Filter& filter, std::string_view path, bool is_spread = false) {
   using Op = FieldCondition::Op;
   FieldTargets targets;
   for (const FieldCondition& condition : filter.conditions()) {
@@ -85,7 +87,8 @@ FieldTargets TargetsOf(const Filter& filter, std::string_view path) {
     }
     std::vector<ValueView> points;
     for (const Value& value : condition.values) {
-      if (CheckKeyValue(path, value).ok()) points.push_back(value);  // others cannot be in a shard key
+      const bool may_be_in_key = is_spread ? value.view().type() != Type::kArray : CheckKeyValue(path, value).ok();
+      if (may_be_in_key) points.push_back(value);
     }
     if (!targets.points || points.size() < targets.points->size()) targets.points = std::move(points);
   }
@@ -108,6 +111,25 @@ std::string HashBytes(ValueView value) {
   std::string out;
   AppendBig(HashValue(value), &out);
   return out;
+}
+
+std::string HashOfSpread(ValueView value) {
+  if (value.type() == Type::kArray) return std::string(kHashOfArrays);
+  std::string out;
+  AppendBig(std::max<uint64_t>(HashValue(value.type() == Type::kUndefined ? ValueView() : value), 1), &out);
+  return out;
+}
+
+// The value at the path, or the first array on the way. Null if it is missing.
+ValueView ValueOrArrayAt(std::string_view doc, std::string_view path) {
+  while (true) {
+    const size_t dot = path.find('.');
+    const ValueView value = FindDirect(doc, path.substr(0, dot)).value_or(ValueView());
+    if (dot == path.npos || value.type() == Type::kArray) return value;
+    if (value.type() != Type::kDocument) return {};
+    doc = value.AsDocument();
+    path.remove_prefix(dot + 1);
+  }
 }
 
 std::optional<std::string> ParseHash(ValueView value) {
@@ -136,7 +158,9 @@ absl::StatusOr<ShardKeyPattern> ShardKeyPattern::Parse(std::string_view spec) {
   pattern.hashed_field_.reset();
   for (const Field& field : Fields(spec)) {
     TERRANE_RETURN_IF_ERROR(CheckPath(field.name, pattern.paths_));
-    bool hashed = field.value.type() == Type::kString && field.value.AsString() == "hashed";
+    const bool spreads = pattern.paths_.empty() && IsKeyOfSpread(spec);
+    pattern.is_spread_ = pattern.is_spread_ || spreads;
+    bool hashed = spreads || (field.value.type() == Type::kString && field.value.AsString() == "hashed");
     if (!hashed && field.value.ToInt64() != 1) {
       return InvalidArgument("shard key field '", field.name, "' must be 1 or \"hashed\"");
     }
@@ -148,7 +172,23 @@ absl::StatusOr<ShardKeyPattern> ShardKeyPattern::Parse(std::string_view spec) {
   }
   if (pattern.paths_.empty()) return InvalidArgument("a shard key needs at least one field");
   if (pattern.paths_.size() > kMaxFields) return InvalidArgument("a shard key has at most ", kMaxFields, " fields");
+  if (pattern.is_spread_ && (pattern.paths_.size() > 2 || pattern.paths_.back() != "_id"))
+    return InvalidArgument("shard key field '", pattern.paths_[0], "' must be 1 or \"hashed\"");
   return pattern;
+}
+
+absl::StatusOr<ShardKeyPattern> ShardKeyPattern::OfSpread(std::string_view field) {
+  if (field.contains('\0') || !IsUtf8(field)) return InvalidArgument("a path must be UTF-8 without a zero byte");
+  Builder spec;
+  spec.Append(field, kKindOfSpread);
+  if (field != "_id") spec.Append("_id", 1);
+  return Parse(spec.Finish());
+}
+
+bool ShardKeyPattern::IsNaturalOrder(std::span<const KeyRange> ranges) const {
+  if (!is_spread_ || ranges.empty()) return true;
+  const std::string_view first = ranges.front().min;
+  return first.size() >= kHashBytes && PrefixRange(first.substr(0, kHashBytes)).Contains(ranges.back());
 }
 
 std::string ShardKeyPattern::ToString() const {
@@ -156,7 +196,7 @@ std::string ShardKeyPattern::ToString() const {
 }
 
 bool ShardKeyPattern::BeginsWith(const ShardKeyPattern& other) const {
-  if (other.paths_.size() > paths_.size()) return false;
+  if (other.paths_.size() > paths_.size() || other.is_spread_ != is_spread_) return false;
   for (size_t i = 0; i < other.paths_.size(); ++i) {
     if (paths_[i] != other.paths_[i] || (i == hashed_field_) != (i == other.hashed_field_)) return false;
   }
@@ -169,7 +209,8 @@ bool ShardKeyPattern::DependsOn(std::string_view path) const {
 }
 
 std::string ShardKeyPattern::EncodeField(size_t index, ValueView value) const {
-  return index == hashed_field_ ? HashBytes(value) : EncodeKey(value);
+  if (index != hashed_field_) return EncodeKey(value);
+  return is_spread_ ? HashOfSpread(value) : HashBytes(value);
 }
 
 absl::StatusOr<std::string> ShardKeyPattern::EncodeFromDocument(std::string_view doc) const {
@@ -183,7 +224,8 @@ absl::StatusOr<std::string> ShardKeyPattern::EncodeWithNulls(std::string_view do
 absl::StatusOr<std::string> ShardKeyPattern::Encode(std::string_view doc, bool with_nulls) const {
   if (by_insertion()) return EncodeKey(ValueView());
   std::string out;
-  for (size_t i = 0; i < paths_.size(); ++i) {
+  if (is_spread_by_field()) out = HashOfSpread(ValueOrArrayAt(doc, paths_[0]));
+  for (size_t i = out.empty() ? 0 : 1; i < paths_.size(); ++i) {
     TERRANE_ASSIGN_OR_RETURN(const std::optional<ValueView> value, FindKeyValue(doc, paths_[i]));
     if (!value && !with_nulls) return InvalidArgument("document has no shard key field '", paths_[i], "'");
     out += EncodeField(i, value.value_or(ValueView()));
@@ -210,7 +252,7 @@ absl::StatusOr<std::string> ShardKeyPattern::EncodeBound(std::string_view bound)
       out += kAfterAllHashes;
     } else {
       bool wrapped = field.value.type() == Type::kDocument && FindDirect(field.value.AsDocument(), "$hash").has_value();
-      std::optional<std::string> hash = wrapped ? ParseHash(field.value) : HashBytes(field.value);
+      std::optional<std::string> hash = wrapped ? ParseHash(field.value) : EncodeField(i, field.value);
       if (!hash) return InvalidArgument("bound field '", field.name, "': $hash needs a string of 16 hex digits");
       out += *hash;
     }
@@ -254,7 +296,7 @@ Targets ShardKeyPattern::FilterTargets(const Filter& filter) const {
   size_t known = 0;  // number of fields that the prefixes contain
   FieldTargets last;
   for (; known < paths_.size(); ++known) {
-    FieldTargets field = TargetsOf(filter, paths_[known]);
+    FieldTargets field = TargetsOf(filter, paths_[known], known == 0 && is_spread_by_field());
     const bool too_many = field.points && prefixes.size() > 1 && field.points->size() > 1 &&
                           field.points->size() * prefixes.size() > kMaxCombinations;
     if (!field.points || too_many) {
@@ -281,6 +323,10 @@ Targets ShardKeyPattern::FilterTargets(const Filter& filter) const {
     if (last.range.max) range.max = prefix + *last.range.max;
     if (!range.Empty()) out.ranges.push_back(std::move(range));
   }
+  if (has_arrays() && known > 0) {
+    out.shard_key.reset();
+    out.ranges.insert(out.ranges.begin(), KeysOfArrays());
+  }
   return out;
 }
 
@@ -293,6 +339,20 @@ std::vector<std::string> ShardKeyPattern::InitialSplitPoints(int n) const {
               &points.emplace_back());
   }
   return points;
+}
+
+KeyRange KeysOfArrays() {
+  return PrefixRange(kHashOfArrays);
+}
+
+bool IsKeyOfSpread(std::string_view spec) {
+  const Fields::Iterator first = Fields(spec).begin();
+  return first != std::default_sentinel && first->value.type() == Type::kString &&
+         first->value.AsString() == kKindOfSpread;
+}
+
+std::string DescribeSpread(std::string_view spec) {
+  return IsKeyOfSpread(spec) ? StrCat("the hash of ", Fields(spec).begin()->name) : "ranges of _id";
 }
 
 std::string EncodeId(ValueView id) {

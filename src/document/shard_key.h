@@ -3,12 +3,16 @@
 //   encoded shard key := the encodings (key_encoding.h) of the key's fields, one after the other
 //   hashed field      := 8 bytes, big endian: XXH3-64 of the value's encoding (so 7 and 7.0 go to the same place)
 //
+// A collection that is spread by a hash has the pattern {_id: "spread"} or {field: "spread", _id: 1}. Applications do not know
+// such a key, so it takes every document: a missing or undefined field counts as null, and an array has the hash 0.
+//
 // Chunks are ranges of encoded keys. No encoded key is a prefix of another one of the same pattern. If the hashes of
 // two values are the same, their documents have the same encoded key and differ only in `_id`. Immutable after Parse,
 // pure, thread-safe, never blocks.
 #pragma once
 
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -23,6 +27,10 @@ namespace terrane::document {
 inline constexpr size_t kHashBytes = 8;  // size of an encoded hashed field
 // MaxKey in the hashed field of a bound. It follows all keys with any hash there, because no encoding begins with 0xFF.
 inline constexpr std::string_view kAfterAllHashes = "\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF\xFF";
+
+// In the key of a spread, the hash of a field that is or lies in an array. No other value has it.
+inline constexpr std::string_view kHashOfArrays("\0\0\0\0\0\0\0\0", kHashBytes);
+KeyRange KeysOfArrays();
 
 // The only field in the key of a capped collection. No document has it: the shard gives each new one a greater key.
 inline constexpr std::string_view kInsertionField = "\x01insertion";
@@ -49,6 +57,21 @@ class ShardKeyPattern {
   // _id: 1}. kInvalidArgument: there is no field or more than 16; a value is neither 1 nor "hashed"; two fields are
   // hashed; a part of a path is empty or begins with $; or two paths overlap.
   static absl::StatusOr<ShardKeyPattern> Parse(std::string_view spec);
+
+  // For a spread by the hash of this field, which may be `_id`. Errors are those of Parse.
+  static absl::StatusOr<ShardKeyPattern> OfSpread(std::string_view field);
+
+  // Whether it is the key of a spread by a hash. Matches must then be put into the order of `_id`.
+  bool is_spread() const { return is_spread_; }
+  bool is_spread_by_field() const { return is_spread_ && paths_.size() > 1; }
+  // Whether a filter on the field of the spread can match in KeysOfArrays(). By default it can.
+  bool has_arrays() const { return is_spread_by_field() && !omits_arrays_; }
+  bool omits_arrays() const { return is_spread_by_field() && omits_arrays_; }
+  void OmitArrays() { omits_arrays_ = true; }
+  // The paths that applications know as their shard key. A replacement keeps these fields.
+  std::span<const std::string> visible_paths() const { return std::span(paths_).last(is_spread_ ? 1 : paths_.size()); }
+  // Whether the order of the keys in these ranges is what applications expect of matches without a sort.
+  bool IsNaturalOrder(std::span<const KeyRange> ranges) const;
 
   // The spec as BSON, and as text for people: {"customer": "hashed"}.
   const std::string& spec() const { return spec_; }
@@ -96,7 +119,14 @@ class ShardKeyPattern {
   std::string spec_;
   std::vector<std::string> paths_;
   std::optional<size_t> hashed_field_;
+  bool is_spread_ = false;
+  bool omits_arrays_ = false;
 };
+
+// As ShardKeyPattern::is_spread, for the BSON of a valid pattern.
+bool IsKeyOfSpread(std::string_view spec);
+// For a collection that is spread by this key: "ranges of _id", or "the hash of user".
+std::string DescribeSpread(std::string_view spec);
 
 // The encoding of `_id`. It identifies a document among those with the same shard key.
 std::string EncodeId(ValueView id);

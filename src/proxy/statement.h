@@ -83,6 +83,7 @@ struct StatementContext {
   CallScope Scope() const {
     CallScope scope{collection->id, NextDeadline(), caller, /*may_read_frozen=*/false, writer};
     if (!follows_collection) scope.name_revision = collection->name_revision;
+    scope.omits_arrays = !follows_collection && collection->pattern.omits_arrays();
     return scope;
   }
   const Clock& clock() const { return *environment->calls->clock; }

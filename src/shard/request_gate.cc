@@ -2,6 +2,7 @@
 
 #include "common/base/status.h"
 #include "document/key_encoding.h"
+#include "document/shard_key.h"
 #include "migration/ownership/convert.h"
 #include "net/rpc/status.h"
 #include "shard/state/name_fence.h"
@@ -17,9 +18,20 @@ absl::Status Answer(const Core& core, const Verdict& verdict) {
   return ToStatus(verdict, core.shard);
 }
 
+v1::CollectionOptions::SpreadArrays ArraysOf(const Core& core, CopyId copy) {
+  const std::shared_ptr<const IndexesOfCopy> schema = core.applier->IndexesOf(copy);
+  return schema != nullptr ? schema->options.spread_arrays() : v1::CollectionOptions::NO_ARRAYS;
+}
+
 // A frozen collection has no name any more.
 absl::Status CheckNameOfRoute(const Core& core, const v1::Route& route) {
-  return route.frozen() ? absl::OkStatus() : CheckName(core, CopyId(route.copy_id()), route.name_revision());
+  if (route.frozen()) return absl::OkStatus();
+  const CopyId copy(route.copy_id());
+  if (route.omits_arrays() && ArraysOf(core, copy) != v1::CollectionOptions::NO_ARRAYS) {
+    return rpc::WithReason(Unavailable("the field of the spread may have arrays, and the proxy has not heard of that"),
+                           v1::ErrorDetail::STALE_NAME);
+  }
+  return CheckName(core, copy, route.name_revision());
 }
 
 }  // namespace
@@ -56,6 +68,16 @@ absl::Status CheckName(const Core& core, CopyId copy, uint64_t name_revision) {
         v1::ErrorDetail::ROUTE_AHEAD);
   }
   return CheckNameFence(known, name_revision);
+}
+
+absl::Status CheckArraysAllowed(const Core& core, CopyId copy, std::string_view shard_key) {
+  if (!shard_key.starts_with(document::kHashOfArrays) || ArraysOf(core, copy) == v1::CollectionOptions::ARRAYS_ALLOWED)
+    return absl::OkStatus();
+  const std::shared_ptr<const Ownership> ownership = core.applier->View();
+  const OwnedChunk* const chunk = ownership->At(copy, shard_key);
+  if (chunk != nullptr && !document::IsKeyOfSpread(chunk->shard_key)) return absl::OkStatus();
+  return rpc::WithReason(Unavailable("not all shards know yet that the field of the spread may have arrays"),
+                         v1::ErrorDetail::NEEDS_ARRAYS);
 }
 
 absl::Status CheckRange(const Core& core, const v1::Route& route, const KeyRange& range, bool write) {

@@ -26,6 +26,8 @@ absl::StatusOr<KeyRange> RequestedRange(const terrane::v1::Route& route, const t
 // Whether a request knows its collection under the same name as the copy does (state/name_fence.h). STALE_NAME: it has missed a
 // change. ROUTE_AHEAD: the change has not reached this leader yet.
 absl::Status CheckName(const Core& core, CopyId copy, uint64_t name_revision);
+// For a new document. kUnavailable with NEEDS_ARRAYS: it would lie in the range of arrays, which searches may still leave out.
+absl::Status CheckArraysAllowed(const Core& core, CopyId copy, std::string_view shard_key);
 // For the shard's own writes, which follow the collection.
 uint64_t PresentNameRevision(const Core& core, CopyId copy);
 

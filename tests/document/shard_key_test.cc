@@ -363,5 +363,33 @@ TEST(ShardKeyTargetsTest, RandomFiltersNeverMissAMatch) {
   EXPECT_GT(matches, 1000);
 }
 
+TEST(ShardKeyOfSpreadTest, TakesEveryDocument) {
+  const ShardKeyPattern pattern = ShardKeyPattern::OfSpread("a.b").value();
+  const auto hash_of = [&](const char* fields) {
+    return pattern.EncodeFromDocument(Doc(StrCat(R"({"_id": 1, )", fields, "}"))).value().substr(0, kHashBytes);
+  };
+  for (const char* missing : {R"("c": 1)", R"("a": 1)", R"("a": {})", R"("a": {"b": {"$undefined": true}})"})
+    EXPECT_EQ(hash_of(missing), hash_of(R"("a": {"b": null})")) << missing;
+  for (const char* array : {R"("a": [])", R"("a": [{"b": 1}])", R"("a": {"b": [1, 2]})"})
+    EXPECT_EQ(hash_of(array), kHashOfArrays) << array;
+  EXPECT_EQ(hash_of(R"("a": {"b": 7})"), hash_of(R"("a": {"b": 7.0})"));
+  EXPECT_NE(hash_of(R"("a": {"b": 7})"), hash_of(R"("a": {"b": 8})"));
+}
+
+TEST(ShardKeyOfSpreadTest, SearchesAmongTheArraysUnlessThereAreNone) {
+  ShardKeyPattern pattern = ShardKeyPattern::OfSpread("a").value();
+  const Targets both = TargetsOf(pattern, R"({"a": 7, "_id": 1})");
+  ASSERT_EQ(both.ranges.size(), 2U);
+  EXPECT_EQ(both.ranges[0], KeysOfArrays());
+  EXPECT_FALSE(both.shard_key);
+  EXPECT_FALSE(pattern.IsNaturalOrder(both.ranges));
+
+  pattern.OmitArrays();
+  EXPECT_EQ(TargetsOf(pattern, R"({"a": 7, "_id": 1})").shard_key,
+            pattern.EncodeFromDocument(Doc(R"({"_id": 1, "a": 7})")).value());
+  EXPECT_TRUE(pattern.IsNaturalOrder(TargetsOf(pattern, R"({"a": 7})").ranges));
+  EXPECT_FALSE(pattern.IsNaturalOrder(TargetsOf(pattern, R"({"a": {"$in": [7, 8]}})").ranges));
+}
+
 }  // namespace
 }  // namespace terrane::document::shard_key_test

@@ -104,6 +104,7 @@ import serve
 import server_timestamps
 import shard_keys
 import split_events
+import spread_keys
 import spread_sorts
 import spread_transactions
 import spreading
@@ -269,6 +270,14 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "BackupsCoverEachMomentOfAResharding": resharded_backups.cover_each_moment,
     "BackupsFollowEachKindOfResharding": resharded_backups.follow_each_kind,
     "RestoreResumesWithinAResharding": resharded_backups.resume_within_a_resharding,
+    "SpreadByAHashKeepsTheOrder": spread_keys.keep_the_order,
+    "SpreadByAHashDividesAscendingIds": spread_keys.divide_ascending_ids,
+    "SpreadByAFieldLetsItChange": spread_keys.change_the_field,
+    "SpreadByAFieldShowsUpdatesToTheCli": spread_keys.show_a_key_change_to_the_cli,
+    "SpreadByAFieldFindsTheFirstArray": spread_keys.find_the_first_array,
+    "SpreadByAFieldCanBeCancelled": spread_keys.cancel_a_spread,
+    "SpreadByAHashIsRestored": spread_keys.restore_each_key,
+    "BalancerChoosesTheKey": spread_keys.let_the_balancer_choose,
     "ReshardingSparesTransactions": quiet_reshardings.spare_transactions,
     "ReshardingFollowsIndexesAndNames": quiet_reshardings.follow_indexes_and_names,
     "ReshardingSparesCursorsAndMerges": quiet_reshardings.spare_cursors_and_merges,

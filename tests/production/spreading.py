@@ -93,7 +93,7 @@ def balancer_spreads_what_pays_and_takes_it_back(site: Site) -> None:
 
     with meanwhile(newest):
         wait_until(lambda: "would not pay" in explain() and "It stays, because s" in explain(), "the balancer has judged the spread")
-        assert "Prediction for its recent requests: a spread over 3 shards" in explain()
+        assert "Prediction for its recent requests: a spread by ranges of _id over 3 shards" in explain()
     with meanwhile(by_id):
         wait_until(lambda: unevenness(documents_by_shard(cluster, "app.orders"), 3) <= 0.2, "the collection is spread")
     with meanwhile(newest):

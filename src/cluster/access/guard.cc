@@ -61,7 +61,8 @@ Operation OperationOf(const Message& request, const Rule& rule) {
                     .collection = TextOfField(request, rule.collection),
                     .filter = TextOfField(request, rule.filter),
                     .sort = TextOfField(request, rule.sort),
-                    .is_json = json},
+                    .is_json = json,
+                    .update = TextOfField(request, rule.update)},
           .writes = (rule.actions & action::kWrites) != 0 || request.GetDescriptor() == v1::ApplyRequest::descriptor(),
           .limited = rule.kind == Rule::Kind::kData,
           .id = IdOfSteps(request)};

@@ -200,7 +200,8 @@ absl::Status Operations::End(Running* running, absl::Status status) {
         .failed = !status.ok(),
         .continues = running->continued != nullptr,
         .application = operation.application.empty() ? operation.account->user.name() : operation.application,
-        .work = running->call.TakeWork()};
+        .work = running->call.TakeWork(),
+        .query = &operation.query};
     Count(*running, ended);
     LogEnd(*running, ended, status);
     const MonotonicTime now = running->began + lasted;

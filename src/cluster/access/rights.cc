@@ -49,14 +49,17 @@ class Rules {
       std::string_view name = request->name();
       name.remove_suffix(std::string_view("Request").size());
       const auto* const filter = request->FindFieldByName("filter");
-      rules_[request] = {name,
-                         actions,
-                         need,
-                         kind,
-                         request->FindFieldByName(collection),
-                         filter != nullptr ? filter : request->FindFieldByName("pipeline"),
-                         request->FindFieldByName("sort"),
-                         request->FindFieldByName("format")};
+      const auto* const update = request->FindFieldByName("update");
+      rules_[request] = {
+          name,
+          actions,
+          need,
+          kind,
+          request->FindFieldByName(collection),
+          filter != nullptr ? filter : request->FindFieldByName("pipeline"),
+          request->FindFieldByName("sort"),
+          request->FindFieldByName("format"),
+          update != nullptr && update->type() == google::protobuf::FieldDescriptor::TYPE_BYTES ? update : nullptr};
     }
   }
 

@@ -26,6 +26,7 @@ struct Rule {
   const google::protobuf::FieldDescriptor* filter = nullptr;
   const google::protobuf::FieldDescriptor* sort = nullptr;
   const google::protobuf::FieldDescriptor* format = nullptr;
+  const google::protobuf::FieldDescriptor* update = nullptr;
   // Although it is no query, it hands out documents or their values. So the audit log records it as an access.
   bool reads_documents = false;
 };

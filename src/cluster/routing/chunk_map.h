@@ -37,6 +37,10 @@ struct CollectionRoutes {
   uint64_t name_revision = 0;
 
   bool looks_unsharded() const { return unsharded || spread; }
+  // In the field by which it is spread.
+  bool may_have_arrays() const {
+    return options != nullptr && options->spread_arrays() != terrane::v1::CollectionOptions::NO_ARRAYS;
+  }
 };
 
 struct ShardEndpoints {

@@ -142,14 +142,15 @@ std::string CostOfAskingAll(std::vector<const v1::QueryStatistics*> queries, int
 
 }  // namespace
 
-std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, const QueryList& queries) {
+std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, const QueryList& queries,
+                                          std::string_view field) {
   int64_t all = 0, inserts = 0, by_value = 0;
   std::vector<const v1::QueryStatistics*> to_all;
   for (const v1::QueryStatistics& query : queries) {
     const v1::QueryShape& shape = query.shape();
     const int64_t calls = query.figures().calls();
     all += calls;
-    const Reach reach = ReachInSpread(collection, shape);
+    const Reach reach = ReachInSpread(collection, shape, field);
     if (Inserts(shape)) {
       inserts += calls;
     } else if (reach == Reach::kByValue) {
@@ -163,7 +164,7 @@ std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, cons
     costs.push_back(
         StrCat("Requests by a unique value (", PercentOfCalls(by_value, all), ") will ask up to two shards."));
   std::vector<std::string> unique;
-  for (const v1::Index* const index : GlobalIndexesOfSpread(collection)) unique.push_back(Excerpt(index->name()));
+  for (const std::string& name : GlobalIndexesOfSpread(collection, field)) unique.push_back(Excerpt(name));
   if (!unique.empty()) {
     costs.push_back(
         StrCat("A write that takes a value of ", absl::StrJoin(unique, " or "), " will commit on two shards",

@@ -40,8 +40,9 @@ struct KeyJudgement {
 KeyJudgement JudgeKey(const document::ShardKeyPattern& key, const v1::Collection& collection,
                       const std::vector<std::string>& sample, const QueryList& queries);
 
-// What the requests of an unsharded collection will cost more when it is spread by `_id`, in sentences.
-std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, const QueryList& queries);
+// What the requests of an unsharded collection will cost more when it is spread, in sentences. `field`: as in reach.h.
+std::vector<std::string> CostsOfSpreading(const v1::Collection& collection, const QueryList& queries,
+                                          std::string_view field);
 
 // The fields that most calls compare with one value, the most frequent first.
 std::vector<std::string> MostComparedFields(const QueryList& queries, size_t most);

@@ -18,6 +18,7 @@ using document::ValueView;
 using Paths = google::protobuf::RepeatedPtrField<std::string>;
 
 constexpr int kMostPaths = 8;  // of each kind
+constexpr int kMostChangedPaths = 16;
 constexpr size_t kLongestPath = 200;
 constexpr size_t kLongestNameInShape = 255;
 
@@ -220,6 +221,24 @@ v1::QueryShape ShapeOf(const Query& query) {
   IsPipeline(filter.bson()) ? ReadStages(filter.bson(), &shape)
                             : ConditionReader(shape.mutable_conditions(), &shape).ReadFilter(filter.bson());
   return shape;
+}
+
+void CountChangedPaths(const Query& query, v1::QueryFigures* figures) {
+  const SentPart update(query.update, query.is_json);
+  int left = kMostChangedPaths;
+  for (const Field& change : Fields(update.bson())) {
+    if (!change.name.starts_with('$')) return;
+    if (change.name == "$setOnInsert") continue;
+    for (const Field& field : Fields(FieldsIn(change.value))) {
+      if (left-- == 0) return;
+      if (field.name.size() <= kLongestPath && IsUtf8(field.name)) AddChanges(std::string(field.name), 1, figures);
+    }
+  }
+}
+
+void AddChanges(const std::string& path, int64_t calls, v1::QueryFigures* figures) {
+  if (figures->changed_size() < kMostChangedPaths || figures->changed().contains(path))
+    (*figures->mutable_changed())[path] += calls;
 }
 
 std::string KeyOf(const v1::QueryShape& shape) {

@@ -16,8 +16,12 @@ struct Query {
   std::string_view filter;  // or a pipeline
   std::string_view sort;
   std::string_view collation;
-  bool is_json = false;  // for the last three
+  bool is_json = false;       // for the last three, and the next
+  std::string_view update{};  // it is no part of the shape
 };
+// Adds one call to the paths that the operators of its update name, as far as `figures` has room for them.
+void CountChangedPaths(const Query& query, v1::QueryFigures* figures);
+void AddChanges(const std::string& path, int64_t calls, v1::QueryFigures* figures);
 
 // "database.collection", fit for people.
 std::string CollectionOf(const Query& query);

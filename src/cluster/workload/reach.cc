@@ -5,6 +5,7 @@
 
 #include "document/collation.h"
 #include "document/extended_json.h"
+#include "document/shard_key.h"
 #include "document/value.h"
 
 namespace terrane::workload {
@@ -31,7 +32,17 @@ bool NamesUniqueValue(const v1::Collection& collection, const v1::QueryShape& sh
 
 }  // namespace
 
-Reach ReachInSpread(const v1::Collection& collection, const v1::QueryShape& shape) {
+Reach ReachInSpread(const v1::Collection& collection, const v1::QueryShape& shape, std::string_view field) {
+  if (IsByField(field)) {
+    const v1::QueryShape::Conditions& conditions = shape.conditions();
+    const bool names_id = std::ranges::contains(conditions.equal(), "_id");
+    // Shapes do not tell texts from other values, and a text under a collation can lie on any shard.
+    const bool names_field =
+        shape.collation().empty() && collection.options().collation().empty() &&
+        (std::ranges::contains(conditions.equal(), field) || std::ranges::contains(conditions.among(), field));
+    if (names_field) return names_id ? Reach::kById : Reach::kByField;
+    return names_id || NamesUniqueValue(collection, shape) ? Reach::kByValue : Reach::kAllShards;
+  }
   if (NamesId(shape.conditions()) ||
       (!shape.alternatives().empty() && std::ranges::all_of(shape.alternatives(), NamesId)))
     return Reach::kById;
@@ -46,13 +57,20 @@ bool IsUniqueIndex(const v1::Index& index) {
   return index.unique() && index.state() != v1::Index::FAILED && index.variant() == v1::Index::NO_VARIANT;
 }
 
-std::vector<const v1::Index*> GlobalIndexesOfSpread(const v1::Collection& collection) {
-  std::vector<const v1::Index*> indexes;
+std::vector<std::string> GlobalIndexesOfSpread(const v1::Collection& collection, std::string_view field) {
+  std::vector<std::string> names;
+  if (IsByField(field) || !collection.options().collation().empty()) names.emplace_back("_id_");
   for (const v1::Index& index : collection.indexes()) {
-    if (IsUniqueIndex(index) && (!document::FindDirect(index.key(), "_id") || !index.collation().empty()))
-      indexes.push_back(&index);
+    const bool has_key = document::FindDirect(index.key(), "_id") && index.collation().empty() &&
+                         (!IsByField(field) || document::FindDirect(index.key(), field));
+    if (IsUniqueIndex(index) && index.name() != "_id_" && !has_key) names.push_back(index.name());
   }
-  return indexes;
+  return names;
+}
+
+std::string FieldOfSpread(const v1::Collection& collection) {
+  const std::string& key = collection.shard_key();
+  return document::IsKeyOfSpread(key) ? std::string(document::Fields(key).begin()->name) : "";
 }
 
 }  // namespace terrane::workload

@@ -9,13 +9,19 @@
 
 namespace terrane::workload {
 
-enum class Reach : uint8_t { kById, kByValue, kAllShards };
+enum class Reach : uint8_t { kById, kByValue, kByField, kAllShards };
 
-// Not for inserts.
-Reach ReachInSpread(const v1::Collection& collection, const v1::QueryShape& shape);
+// Not for inserts. `field`: that by whose hash the collection is spread; empty: by ranges of `_id`.
+Reach ReachInSpread(const v1::Collection& collection, const v1::QueryShape& shape, std::string_view field);
 bool Inserts(const v1::QueryShape& shape);
 bool IsUniqueIndex(const v1::Index& index);
-// The unique indexes that need entries when the collection is spread.
-std::vector<const v1::Index*> GlobalIndexesOfSpread(const v1::Collection& collection);
+// The names of the unique indexes that need entries when the collection is spread so.
+std::vector<std::string> GlobalIndexesOfSpread(const v1::Collection& collection, std::string_view field);
+// Whether such a spread has another field than `_id`.
+inline bool IsByField(std::string_view field) {
+  return !field.empty() && field != "_id";
+}
+// That field for a spread collection. Empty for any other one.
+std::string FieldOfSpread(const v1::Collection& collection);
 
 }  // namespace terrane::workload

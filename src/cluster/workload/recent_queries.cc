@@ -23,6 +23,11 @@ void RecentQueries::Update(const QueryList& all, MonotonicTime now, std::chrono:
          {&QueryAmounts::calls, &QueryAmounts::keys, &QueryAmounts::documents, &QueryAmounts::matches})
       entry.recent.*amount = entry.recent.*amount * kept + std::max(0.0, total.*amount - entry.total.*amount);
     entry.total = total;
+    entry.scans = figures.scans();
+    entry.sorts = figures.sorts();
+    entry.changed.clear();
+    for (const auto& [path, calls] : figures.changed())
+      entry.changed[path] = std::min(1.0, static_cast<double>(calls) / std::max(total.calls, 1.0));
   }
 }
 
@@ -30,7 +35,8 @@ std::vector<RecentQuery> RecentQueries::Of(const std::string& collection) const 
   std::vector<RecentQuery> queries;
   const auto shapes = collections_.find(collection);
   if (shapes == collections_.end()) return queries;
-  for (const auto& [key, entry] : shapes->second) queries.push_back({&entry.shape, entry.recent});
+  for (const auto& [key, entry] : shapes->second)
+    queries.push_back({&entry.shape, entry.recent, entry.scans, entry.sorts, entry.changed});
   return queries;
 }
 

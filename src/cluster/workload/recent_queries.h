@@ -23,6 +23,10 @@ struct QueryAmounts {
 struct RecentQuery {
   const v1::QueryShape* shape = nullptr;
   QueryAmounts amounts;
+  bool scans = false;
+  bool sorts = false;
+  // By path: the share of its calls that change it.
+  std::map<std::string, double> changed{};
 };
 
 // Not thread-safe.
@@ -39,6 +43,9 @@ class RecentQueries {
     v1::QueryShape shape;
     QueryAmounts total;
     QueryAmounts recent;
+    bool scans = false;
+    bool sorts = false;
+    std::map<std::string, double> changed;
   };
   using Shapes = std::map<std::string, Entry>;
 

@@ -35,6 +35,7 @@ void AddFigures(const v1::QueryFigures& more, v1::QueryFigures* sum) {
   AddWork({more.keys(), more.documents(), more.matches(), more.scans(), more.sorts(), {}}, sum);
   for (const std::string& index : more.indexes()) AddName(index, sum->mutable_indexes());
   for (const std::string& application : more.applications()) AddName(application, sum->mutable_applications());
+  for (const auto& [path, calls] : more.changed()) AddChanges(path, calls, sum);
   DurationBuckets::Merge(more.durations().counts(), sum->mutable_durations()->mutable_counts());
   sum->set_last_ms(std::max(sum->last_ms(), more.last_ms()));
 }
@@ -48,6 +49,7 @@ void Tally::Add(std::string_view key, absl::FunctionRef<v1::QueryShape()> shape,
   figures.set_microseconds(figures.microseconds() + request.lasted.count());
   figures.set_last_ms(request.ended.count());
   AddWork(request.work, &figures);
+  if (request.query != nullptr && !request.query->update.empty()) CountChangedPaths(*request.query, &figures);
   DurationBuckets::Record(request.lasted, figures.mutable_durations()->mutable_counts());
   if (!request.application.empty() && std::ranges::count(figures.applications(), request.application) == 0)
     AddName(Excerpt(request.application), figures.mutable_applications());

@@ -12,6 +12,7 @@
 #include "absl/container/btree_map.h"
 #include "absl/container/node_hash_map.h"
 #include "absl/functional/function_ref.h"
+#include "cluster/workload/query_shape.h"
 #include "common/base/clock.h"
 #include "common/base/search_work.h"
 #include "terrane/v1/workload.pb.h"
@@ -29,6 +30,7 @@ struct EndedRequest {
   bool continues = false;  // a cursor
   std::string_view application;
   SearchWork work;
+  const Query* query = nullptr;  // set: its update counts
 };
 
 class Tally {

@@ -70,6 +70,7 @@ std::vector<Keyed> SortByKey(const ShardKeyPattern& pattern, size_t field, std::
 std::vector<FilterPart> CutFilter(const ShardKeyPattern& pattern, const Filter& filter, std::string_view bson,
                                   size_t values) {
   if (FindDirect(bson, kCollationOperator)) return {};  // a text also matches those with other keys
+  if (pattern.has_arrays()) return {};                  // their range needs the whole list
   std::string prefix;
   std::string_view list;
   std::vector<Keyed> keyed;

@@ -1,5 +1,6 @@
 // Computes the entries of a document.
 #include <algorithm>
+#include <ranges>
 #include <span>
 
 #include "absl/container/inlined_vector.h"
@@ -83,9 +84,9 @@ class IndexKey::Entry {
     whole_ = whole;
   }
 
-  absl::Status AddDocument(std::string_view document) {
+  absl::Status AddDocument(std::string_view document, std::span<const Part> parts) {
     FieldPlaces places;
-    for (const Part& part : index_.parts_) places.emplace_back(document, part.path);
+    for (const Part& part : parts) places.emplace_back(document, part.path);
     if (index_.kind_ == Kind::kWildcard) return AddWildcard(places, document);
     if (index_.kind_ == Kind::kText) return AddTerms(places, document);
     return index_.kind_ == Kind::kGeo ? AddCells(places, document) : Add(places);
@@ -216,7 +217,8 @@ class IndexKey::Entry {
   }
 
   absl::Status AddValues(const FieldPlaces& places, std::string_view wildcard_path) {
-    const bool nothing = std::ranges::all_of(places, [](const FieldPlace& place) { return place.missing; });
+    const bool nothing =
+        std::ranges::all_of(places | std::views::take(index_.declared_parts().size()), &FieldPlace::missing);
     if (index_.sparse_ && nothing) return absl::OkStatus();
     std::string values;
     for (size_t i = 0; i < places.size(); ++i) {
@@ -301,9 +303,17 @@ bool IndexKey::SeesNoChange(const ChangedFields& changed) const {
 }
 
 absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document) const {
+  return EntriesOf(document, parts_);
+}
+
+absl::StatusOr<IndexKey::Entries> IndexKey::DeclaredEntriesOf(std::string_view document) const {
+  return EntriesOf(document, declared_parts());
+}
+
+absl::StatusOr<IndexKey::Entries> IndexKey::EntriesOf(std::string_view document, std::span<const Part> parts) const {
   Entries entries;
   if (filter_ && !filter_->Matches(document)) return entries;
-  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).AddDocument(document));
+  TERRANE_RETURN_IF_ERROR(Entry(this, &entries).AddDocument(document, parts));
   if (entries.values.size() > 1) {
     std::ranges::sort(entries.values);
     entries.values.erase(std::unique(entries.values.begin(), entries.values.end()), entries.values.end());
@@ -316,7 +326,7 @@ std::string IndexKey::WholeValue(std::string_view document, std::string_view sho
   Entry entry(this, &entries);
   std::string whole;
   entry.Seek(shortened, &whole);
-  return entry.AddDocument(document).ok() ? whole : "";
+  return entry.AddDocument(document, parts_).ok() ? whole : "";
 }
 
 }  // namespace terrane::document

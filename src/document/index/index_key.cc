@@ -206,6 +206,14 @@ absl::StatusOr<IndexKey> IndexKey::Parse(std::string_view key, bool sparse, std:
   return index;
 }
 
+void IndexKey::EndWithId() {
+  if (kind_ != Kind::kPlain || parts_.size() == kMaxIndexFields || std::ranges::contains(parts_, "_id", &Part::path))
+    return;
+  parts_.push_back({"_id"});
+  NoteRead("_id");
+  has_added_id_ = true;
+}
+
 void IndexKey::NoteRead(std::string_view path) {
   const std::string_view name = path.substr(0, path.find('.'));
   if (std::ranges::find(read_names_, name) == read_names_.end()) read_names_.emplace_back(name);

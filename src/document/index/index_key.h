@@ -31,6 +31,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -104,11 +105,19 @@ class IndexKey {
     index->set_search_options(listed_options_);
   }
 
-  // Call these two before the key is shared. 0: no limit.
+  // Call these three before the key is shared.
+  // Adds `_id` as the last part of a plain index that lacks it, so that equal values come in its order.
+  void EndWithId();
+  // 0: no limit.
   void LimitEntries(size_t bytes) { max_entries_bytes_ = bytes; }
   void TakeLargeDocuments(bool takes) { takes_large_ = takes; }  // by default it does
 
   const std::vector<Part>& parts() const { return parts_; }
+  // Without the part that EndWithId has added.
+  std::span<const Part> declared_parts() const {
+    return std::span(parts_).first(parts_.size() - (has_added_id_ ? 1 : 0));
+  }
+  bool has_added_id() const { return has_added_id_; }
   bool sparse() const { return sparse_; }
   const std::optional<Filter>& filter() const { return filter_; }
   Collation collation() const { return collation_; }
@@ -145,6 +154,8 @@ class IndexKey {
   };
   // kInvalidArgument: the document cannot be indexed; the message names the field.
   absl::StatusOr<Entries> EntriesOf(std::string_view document) const;
+  // The same for declared_parts().
+  absl::StatusOr<Entries> DeclaredEntriesOf(std::string_view document) const;
   // The encoding that a shortened value in an entry of this document stands for. Neither is inverted. Empty: there is none.
   std::string WholeValue(std::string_view document, std::string_view shortened) const;
   // True if EntriesOf is certain to be the same for both versions. Much cheaper than that.
@@ -153,6 +164,7 @@ class IndexKey {
  private:
   class Entry;
   absl::Status AddPart(const Field& field, std::string_view wildcard_projection);
+  absl::StatusOr<Entries> EntriesOf(std::string_view document, std::span<const Part> parts) const;
   void NoteRead(std::string_view path);
   void NoteReadsOfFilter(std::string_view filter);
   // Whether the entries may depend on this field of a document's top level.
@@ -169,6 +181,7 @@ class IndexKey {
   uint32_t format_ = kIndexFormat;  // apart from references
   bool has_references_ = false;
   bool takes_large_ = true;
+  bool has_added_id_ = false;
   Kind kind_ = Kind::kPlain;
   size_t special_part_ = 0;
   size_t max_entries_bytes_ = kMaxEntriesBytes;

@@ -70,9 +70,10 @@ Suitability SuitabilityOf(const Paths& paths, const PathOf& path_of, const Narro
 
 // The documents count as an index over shard key and `_id`.
 Suitability SuitabilityOfDocuments(const ShardKeyPattern& shard_key, const NarrowedFields& fields) {
-  std::vector<std::string_view> paths(shard_key.paths().begin(), shard_key.paths().end());
+  std::vector<std::string_view> paths(std::from_range, shard_key.visible_paths());
   if (std::ranges::find(paths, "_id") == paths.end()) paths.emplace_back("_id");
-  if (const auto hashed = shard_key.hashed_field(); hashed && fields.Of(paths[*hashed]) == Narrowing::kRange)
+  if (const auto hashed = shard_key.hashed_field();
+      hashed && !shard_key.is_spread() && fields.Of(paths[*hashed]) == Narrowing::kRange)
     paths.resize(*hashed);
   return SuitabilityOf(paths, std::identity(), fields);
 }
@@ -89,8 +90,8 @@ SortOrder OrderOfBestIndex(const Filter& filter, const ShardKeyPattern& shard_ke
   const IndexKey* chosen = nullptr;
   for (const std::shared_ptr<const IndexKey>& index : indexes) {
     if (index->kind() != IndexKey::Kind::kPlain || index->collation() != CollationOf(filter)) continue;
-    const Suitability suits = SuitabilityOf(index->parts(), &SortOrder::Part::path, fields);
-    const ptrdiff_t length = std::ssize(index->parts());
+    const Suitability suits = SuitabilityOf(index->declared_parts(), &SortOrder::Part::path, fields);
+    const ptrdiff_t length = std::ssize(index->declared_parts());
     if (std::tuple(suits.narrowed, suits.fixed, -length) <= std::tuple(best.narrowed, best.fixed, -best_length))
       continue;
     if (const std::optional<Filter>& partial = index->filter();
@@ -101,7 +102,11 @@ SortOrder OrderOfBestIndex(const Filter& filter, const ShardKeyPattern& shard_ke
     chosen = index.get();
   }
   if (chosen == nullptr) return {};
-  return SortOrder({chosen->parts().begin() + static_cast<ptrdiff_t>(best.fixed), chosen->parts().end()});
+  return SortOrder({std::from_range, chosen->declared_parts().subspan(best.fixed)});
+}
+
+SortOrder OrderOfIds() {
+  return SortOrder({SortOrder::Part{.path = "_id"}});
 }
 
 }  // namespace terrane::document

@@ -16,4 +16,7 @@ namespace terrane::document {
 SortOrder OrderOfBestIndex(const Filter& filter, const ShardKeyPattern& shard_key,
                            std::span<const std::shared_ptr<const IndexKey>> indexes);
 
+// In a collection that is spread by a hash, this takes the place of the key order.
+SortOrder OrderOfIds();
+
 }  // namespace terrane::document

@@ -46,7 +46,7 @@ struct SortedRead {
   std::string filter;
   bool keeps_failures = false;  // also the documents for which $expr fails
   int64_t now_ms = 0;
-  std::string sort;       // empty: by the hinted index, or as preferred
+  std::string sort;       // empty: by the hinted index, as preferred, or in the natural order
   std::string preferred;  // from FlowHost::PreferredOrder
   int64_t skip = 0;
   int64_t limit = 0;             // 0: none
@@ -104,6 +104,8 @@ class FlowHost {
   virtual bool HasHintedOrder(const std::string& /*collection*/) const { return false; }
   // For a read without a sort and a hint: the order of the index that suits its filter. Empty: the key order.
   virtual std::string PreferredOrder(const std::string& /*collection*/, const SortedRead& /*read*/) const { return ""; }
+  // Whether the keys of these matches lack the order of `_id` that applications expect. ReadSorted without a sort gives it.
+  virtual bool LacksNaturalOrder(const std::string& /*collection*/, const SortedRead& /*read*/) const { return false; }
   // For explain: what runs here after the last Read or ReadSorted.
   virtual void NoteMerge(const std::string& /*collection*/, const Pipeline& /*merge*/) {}
   // How many documents and index entries the shards have examined for the pages that the flow has asked for. Only for

@@ -53,6 +53,13 @@ bool TakesOrderOfIndex(const Pipeline& pipeline, const std::string& collection, 
   return !read->preferred.empty();
 }
 
+// For a pipeline that does not begin with a sort. A later sort promises no order of ties.
+bool ShowsNaturalOrder(const Pipeline& pipeline) {
+  const Pipeline part = pipeline.SplitForShards().shard;
+  const Needs needs = NeedsOf(part);
+  return needs.sample == 0 && (needs.streams || (part.steps().back().As<Group>() != nullptr && !needs.ignores_order));
+}
+
 // Whether these steps give results before they have all documents.
 bool GiveResultsEarly(std::span<const Step> steps) {
   return std::ranges::none_of(
@@ -95,7 +102,11 @@ std::unique_ptr<Source> OpenInOrder(const Pipeline& pipeline, const std::string&
   std::span<const Step> later = steps.subspan(matches.steps + (sort != nullptr ? 1 : 0));
   read.is_paced = state->pace() != nullptr && collection.empty() &&
                   (state->pace()->only_finds ? std::ranges::all_of(later, CostsProxyNothing) : GiveResultsEarly(later));
-  if (!may_use_index || (sort == nullptr && !TakesOrderOfIndex(pipeline, collection, *state->host, &read))) {
+  const auto needs_order = [&] {
+    return sort != nullptr || TakesOrderOfIndex(pipeline, collection, *state->host, &read) ||
+           (state->host->LacksNaturalOrder(collection, read) && ShowsNaturalOrder(pipeline));
+  };
+  if (!may_use_index || !needs_order()) {
     if (!read.is_paced || sort != nullptr || pipeline.ranked_filter() != nullptr)
       return OpenInKeyOrder(pipeline, collection, state);
     read.in_key_order = true;

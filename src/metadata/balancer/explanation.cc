@@ -48,6 +48,10 @@ std::string ReasonOfMove(const Snapshot& snapshot, const Step& step) {
   return Comparison(snapshot, step);
 }
 
+std::string KeyText(const std::string& field) {
+  return field.empty() ? "ranges of _id" : "the hash of " + field;
+}
+
 std::string ReasonOfSpread(const Snapshot& snapshot, const Step& step) {
   if (step.goal == Goal::kDrain || step.goal == Goal::kDisk)
     return ReasonOfMove(snapshot, step) + ", and no other shard has room for its whole database";
@@ -76,13 +80,13 @@ void AddKind(const Snapshot& snapshot, const Policy& policy, ChunkIndex index, s
           "The balancer has lately taken its spread back, so only a lack of cache or disk can cause one.");
     }
   }
-  if (collection.spread) sentences->emplace_back("Its collection is spread by ranges of _id.");
+  if (collection.spread) sentences->push_back(StrCat("Its collection is spread by ", KeyText(collection.field), "."));
   if (!collection.ascending) return;
   ChunkIndex last = index;
   while (snapshot.HasNext(last)) ++last;
   sentences->push_back(StrCat("Its ids ascend, so one shard, now ", snapshot.shards[snapshot.chunks[last].shard].name,
-                              ", takes all inserts. A hashed key would divide them: terrane collection reshard ",
-                              collection.name, R"( --shard-key '{"_id": "hashed"}'.)"));
+                              ", takes all inserts. A hash would divide them (terrane collection spread ",
+                              collection.name, " --by _id)."));
 }
 
 std::string WhyItStays(const Snapshot& snapshot, const Plan& plan, ChunkIndex index) {
@@ -127,7 +131,14 @@ std::string Describe(const Snapshot& snapshot, const Policy& policy, const Step&
                   ", because both are idle and have only ",
                   FormatBytes(chunk.bytes + snapshot.chunks[step.chunk + 1].bytes), " together");
   }
-  if (step.kind == Step::Kind::kSpread) return "is spread by ranges of _id, because " + ReasonOfSpread(snapshot, step);
+  const std::string& best_field = snapshot.CollectionOf(step.chunk).best_field;
+  if (step.kind == Step::Kind::kSpread) {
+    return StrCat("is spread by ", KeyText(step.need == Step::Need::kPays ? best_field : ""), ", because ",
+                  ReasonOfSpread(snapshot, step));
+  }
+  if (step.kind == Step::Kind::kRespread)
+    return StrCat("is spread anew by ", KeyText(best_field),
+                  ", because that key has suited its requests far better for long");
   if (step.kind == Step::Kind::kUnspread) {
     return StrCat("comes back to ", snapshot.shards[step.target].name,
                   " as a whole collection, because its spread has stopped paying, and its ", Bytes(step.of_source),
@@ -191,7 +202,7 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
     sentences.emplace_back("A split has failed. Perhaps all its documents have the same shard key.");
   if (chunk.folding) sentences.emplace_back("Its shard is folding its copy together with others.");
   const auto step = std::ranges::find_if(plan.steps, [&](const Step& each) {
-    if (each.kind == Step::Kind::kUnspread) return snapshot.chunks[each.chunk].collection == chunk.collection;
+    if (each.concerns_collection()) return snapshot.chunks[each.chunk].collection == chunk.collection;
     return each.chunk == index || (each.kind == Step::Kind::kMerge && each.chunk + 1 == index);
   });
   const auto obstacle = std::ranges::find(plan.obstacles, index, &Obstacle::chunk);
@@ -200,7 +211,7 @@ std::vector<std::string> Explain(const Snapshot& snapshot, const Policy& policy,
   } else if (chunk.busy) {
     sentences.emplace_back("It stays until its split, its move or its reversible window has ended.");
   } else if (step != plan.steps.end()) {
-    const bool is_subject = step->chunk == index || step->kind == Step::Kind::kUnspread;
+    const bool is_subject = step->chunk == index || step->concerns_collection();
     sentences.push_back(StrCat(is_subject ? "It " : "The chunk before it ", Describe(snapshot, policy, *step), "."));
   } else if (obstacle != plan.obstacles.end()) {
     sentences.push_back(StrCat("It ", Describe(snapshot, policy, *obstacle), "."));

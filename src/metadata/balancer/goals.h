@@ -22,7 +22,9 @@ void SpreadCrowdedDatabases(Ledger& ledger);
 bool SpreadDownTo(Ledger& ledger, const Unit& database, int64_t rest, Goal goal);
 
 // unspreading.cc. At most one, because only one collection is resharded at a time.
-void TakeBackSpreads(Ledger& ledger);
+void ReviseSpreads(Ledger& ledger);
+// Whether the shards can take equal parts of a resharded collection.
+bool HasRoomForCopy(const Ledger& ledger, int64_t bytes);
 
 // chunk_sizes.cc
 void SplitLargeChunks(Ledger& ledger);

@@ -235,10 +235,10 @@ void Ledger::Shift(const Chunk& chunk, ShardIndex to) {
 void Ledger::Add(const Step& step) {
   plan_.steps.push_back(step);
   taken_[step.chunk] = true;
-  if (step.kind == Step::Kind::kUnspread) {
+  if (step.concerns_collection()) {
     for (ChunkIndex i = step.chunk; i == step.chunk || snapshot_.HasNext(i - 1); ++i) {
       taken_[i] = true;
-      Shift(snapshot_.chunks[i], step.target);
+      if (step.kind == Step::Kind::kUnspread) Shift(snapshot_.chunks[i], step.target);
     }
     return;
   }

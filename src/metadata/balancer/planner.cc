@@ -39,7 +39,7 @@ Plan MakePlan(const Snapshot& snapshot, const Policy& policy, Scope scope) {
   if (scope == Scope::kEverything) {
     RelieveDisks(ledger);
     if (snapshot.unsettled.empty()) {
-      TakeBackSpreads(ledger);
+      ReviseSpreads(ledger);
       SpreadLargeDatabases(ledger);
       Level(ledger);
       SpreadCrowdedDatabases(ledger);

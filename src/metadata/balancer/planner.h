@@ -27,7 +27,8 @@ enum class Goal : uint8_t {
 };
 
 struct Step {
-  enum class Kind : uint8_t { kMove, kSplit, kMerge, kSpread, kUnspread };  // a merge takes the chunk and the next one
+  // A merge takes the chunk and the next one. kRespread gives a spread collection its best key.
+  enum class Kind : uint8_t { kMove, kSplit, kMerge, kSpread, kUnspread, kRespread };
   // Why a collection is spread. The last two leave no choice.
   enum class Need : uint8_t { kPays, kCache, kDisk };
   Kind kind = Kind::kMove;
@@ -39,7 +40,9 @@ struct Step {
   double of_source = 0;
   double of_target = 0;
   double mean = 0;
-  Need need = Need::kPays;
+  Need need = Need::kPays;  // only a spread that pays gets the best key; the others get ranges, which copies nothing
+
+  bool concerns_collection() const { return kind == Kind::kUnspread || kind == Kind::kRespread; }
 };
 
 // A chunk that should leave its shard, and cannot.

@@ -46,8 +46,12 @@ struct Collection {
   bool off = false;        // it has steps only for a drain
   bool never_merge = false;
   int64_t chunk_bytes = 0;  // 0: as in the policy
-  // By what factor a spread relieves the busiest shard of the recent requests. 0: there are too few to tell.
+  // By what factor the best key for a spread relieves the busiest shard of the recent requests. 0: there are too few to tell.
   double relief = 0;
+  std::string best_field;      // that key is the hash of this field; empty: ranges of `_id`
+  std::string field;           // the same for its present key, if it is spread
+  double present_relief = 0;   // of that key
+  bool long_outdone = false;   // the balancer has spread it, and another key has been far better for long
   bool long_unpaying = false;  // the balancer has spread it, and that has not paid for long
   bool held = false;           // the balancer has lately spread it or taken that back, so now it does only what it must
 };

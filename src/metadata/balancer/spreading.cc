@@ -28,7 +28,8 @@ bool MaySpread(const Ledger& ledger, ChunkIndex index, Goal goal) {
   const Policy& policy = ledger.policy();
   if (!policy.spreads || !collection.stays_whole.empty() || collection.off || chunk.pinned) return false;
   if (goal != Goal::kLoad) return chunk.bytes >= policy.least_bytes;
-  const bool has_hot_keys = chunk.shape == Shape::kOneKey || chunk.shape == Shape::kWandering;
+  const bool has_hot_keys =
+      chunk.shape == Shape::kOneKey || (chunk.shape == Shape::kWandering && collection.best_field.empty());
   return collection.long_busy && Pays(collection) && !has_hot_keys &&
          chunk.bytes >= policy.least_bytes / kLeastBusyBytesDivisor;
 }
@@ -87,7 +88,10 @@ bool SpreadExcess(Ledger& ledger, ShardIndex shard, const std::vector<const Unit
   // Those that pay go first, so that the others may be spared.
   for (const bool pays : {true, false}) {
     for (const Candidate& candidate : candidates) {
-      if (kept() <= band.high() || Pays(ledger.snapshot().CollectionOf(candidate.chunk)) != pays) continue;
+      const Collection& collection = ledger.snapshot().CollectionOf(candidate.chunk);
+      const bool can_have_key =
+          collection.best_field.empty() || HasRoomForCopy(ledger, ledger.snapshot().chunks[candidate.chunk].bytes);
+      if (kept() <= band.high() || (Pays(collection) && can_have_key) != pays) continue;
       const std::optional<Step::Need> need = pays ? Step::Need::kPays : LackOfRoom(ledger, shard, whole, gone);
       if (!need) break;
       AddSpread(ledger, candidate, goal, *need, kept(), band.mean);

@@ -1,4 +1,5 @@
-// Chooses a collection whose spread has stopped paying, and that fits on one shard with room to grow.
+// Chooses a collection whose spread has stopped paying and that fits on one shard with room to grow, or one that should get
+// another key.
 #include <algorithm>
 #include <optional>
 #include <string_view>
@@ -35,9 +36,28 @@ std::optional<Step> UnspreadStep(const Ledger& ledger, ChunkIndex first) {
               .of_source = static_cast<double>(bytes)};
 }
 
+// The shards hold the old documents and the new ones for a while.
+std::optional<Step> RespreadStep(const Ledger& ledger, ChunkIndex first) {
+  const Snapshot& snapshot = ledger.snapshot();
+  int64_t bytes = 0;
+  for (ChunkIndex i = first; i == first || snapshot.HasNext(i - 1); ++i) {
+    if (!ledger.IsFree(i) || snapshot.chunks[i].pinned) return std::nullopt;
+    bytes += snapshot.chunks[i].bytes;
+  }
+  if (!HasRoomForCopy(ledger, bytes)) return std::nullopt;
+  return Step{.kind = Step::Kind::kRespread, .goal = Goal::kLoad, .chunk = first};
+}
+
 }  // namespace
 
-void TakeBackSpreads(Ledger& ledger) {
+bool HasRoomForCopy(const Ledger& ledger, int64_t bytes) {
+  const auto& shards = ledger.Pool(Ledger::kNoZone);
+  return !shards.empty() && std::ranges::all_of(shards, [&](ShardIndex shard) {
+    return ledger.HasRoom(shard, bytes / std::ssize(shards), ledger.policy().disk_warn_percent);
+  });
+}
+
+void ReviseSpreads(Ledger& ledger) {
   const Snapshot& snapshot = ledger.snapshot();
   if (!ledger.policy().spreads || snapshot.reshards) return;
   for (ShardIndex shard = 0; shard < snapshot.shards.size(); ++shard) {
@@ -46,9 +66,11 @@ void TakeBackSpreads(Ledger& ledger) {
   for (ChunkIndex i = 0; i < snapshot.chunks.size(); ++i) {
     const Collection& collection = snapshot.CollectionOf(i);
     const bool is_first = i == 0 || !snapshot.HasNext(i - 1);
-    if (!is_first || !collection.long_unpaying || collection.held || collection.off || !collection.zones.empty())
-      continue;
-    if (const std::optional<Step> step = UnspreadStep(ledger, i)) return ledger.Add(*step);
+    if (!is_first || collection.held || collection.off || !collection.zones.empty()) continue;
+    const std::optional<Step> step = collection.long_unpaying  ? UnspreadStep(ledger, i)
+                                     : collection.long_outdone ? RespreadStep(ledger, i)
+                                                               : std::nullopt;
+    if (step) return ledger.Add(*step);
   }
 }
 

@@ -28,7 +28,7 @@ std::string GiveUp(CollectionBackend& backend, CollectionId id, MonotonicTime de
 
 }  // namespace
 
-absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text) {
+absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text, bool of_spread) {
   // BSON of 123 bytes begins with { as well, but BSON ends with a NUL, and JSON never does.
   absl::StatusOr<std::string> spec = text;
   if (text.starts_with('{') && !text.ends_with('\0')) {
@@ -38,6 +38,8 @@ absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text) 
   auto parsed = document::ShardKeyPattern::Parse(*spec);
   if (!parsed.ok()) return Annotate(parsed.status(), "shard_key");
   if (parsed->by_insertion()) return InvalidArgument("shard_key: this field is reserved for capped collections");
+  if (parsed->is_spread() && !of_spread)
+    return InvalidArgument("shard_key: shard key field '", parsed->paths()[0], "' must be 1 or \"hashed\"");
   return parsed;
 }
 

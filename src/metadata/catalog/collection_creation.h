@@ -19,7 +19,7 @@ inline constexpr int kChunksPerShard = 4;
 inline constexpr int kMaxChunks = 65536;
 
 // `text` is BSON or JSON.
-absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text);
+absl::StatusOr<document::ShardKeyPattern> ReadShardKey(const std::string& text, bool of_spread = false);
 // The keys at which chunks begin. `chunks` and `split_points` come from the request; at most one of them is given.
 absl::StatusOr<std::vector<std::string>> SplitPoints(
     int chunks, const google::protobuf::RepeatedPtrField<std::string>& split_points,

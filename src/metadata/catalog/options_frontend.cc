@@ -87,6 +87,7 @@ absl::Status CompleteOptions(const v1::Collection& present, bool creates, v1::Co
   const v1::CollectionOptions& old = present.options();
   options->DiscardUnknownFields();
   options->clear_reads();
+  options->clear_spread_arrays();
   TERRANE_RETURN_IF_ERROR(CheckOptionsFit(creates ? *options : old, *options));
   TERRANE_RETURN_IF_ERROR(CompleteKind(old, options));
   if (options->has_collation()) {
@@ -292,6 +293,27 @@ absl::StatusOr<v1::Collection> ChangeOptions(Node& node, const IndexBackend& bac
   return Unavailable("not all shards of ", request.name(), " have the new options yet");
 }
 
+// All shards must refuse the searches that leave arrays out, before any shard stores one.
+absl::StatusOr<v1::Collection> AllowArrays(Node& node, const IndexBackend& backend, const std::string& name,
+                                           MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion03Level));
+  TERRANE_ASSIGN_OR_RETURN(v1::Collection present, PresentCollection(node, name, deadline));
+  for (const auto stage : {v1::CollectionOptions::ARRAYS_ANNOUNCED, v1::CollectionOptions::ARRAYS_ALLOWED}) {
+    if (present.options().spread_arrays() < stage) {
+      v1::MetadataCommand command;
+      command.set_request_id(NewUniqueBytes());
+      command.mutable_configure_collection()->set_name(name);
+      command.mutable_configure_collection()->set_spread_arrays(stage);
+      TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result, node.Commit(std::move(command), deadline));
+      present = result.collection();
+    }
+    if (!backend.AwaitShards(CollectionId(present.id()), present.schema_revision(),
+                             std::min<MonotonicTime>(deadline, node.clock()->Now() + kOptionsPatience)))
+      return Unavailable("not all shards of ", name, " have the new options yet");
+  }
+  return present;
+}
+
 absl::StatusOr<v1::Collection> EndUnlistedTime(Node& node, const std::string& name, MonotonicTime deadline) {
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
@@ -308,6 +330,11 @@ absl::StatusOr<v1::ConfigureCollectionResponse> ConfigureCollection(Node& node, 
                                                                     MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
   v1::ConfigureCollectionResponse response;
+  if (request.allows_arrays()) {
+    TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(),
+                             AllowArrays(node, backend.indexes(), request.name(), deadline));
+    return response;
+  }
   if (request.lists()) {
     TERRANE_ASSIGN_OR_RETURN(*response.mutable_collection(), EndUnlistedTime(node, request.name(), deadline));
     return response;

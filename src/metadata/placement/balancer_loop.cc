@@ -169,9 +169,12 @@ bool BalancerLoop::BeginSteps(const Survey& survey, std::vector<Step>* steps, Ru
   bool waits = false;
   // A spread may build indexes, which is about as much work as a move.
   int64_t spreads = std::ranges::count(survey.snapshot.collections, true, &balancer::Collection::waits);
+  bool reshards = survey.snapshot.reshards;
   std::set<balancer::ChunkIndex> left_out = survey.just_moved;  // and those that a batch has taken
   for (const Step& step : *steps) {
-    if (step.kind == Step::Kind::kSpread || step.kind == Step::Kind::kUnspread) {
+    if (step.kind == Step::Kind::kSpread || step.concerns_collection()) {
+      // Only one collection is resharded at a time.
+      if ((step.concerns_collection() || !survey.FieldOf(step).empty()) && std::exchange(reshards, true)) continue;
       if (spreads++ < survey.policy.moves_in_cluster) BeginSpread(survey, step);
       continue;
     }
@@ -311,7 +314,7 @@ void BalancerLoop::BeginSpread(const Survey& survey, const Step& step) {
     return LogInfo("balancer", begun.ok() ? "has begun a step" : "could not begin a step",
                    {{"step", note}, {"status", begun}});
   }
-  const absl::Status spread = SpreadAsPlanned(node_, collection, note, deadline);
+  const absl::Status spread = SpreadAsPlanned(node_, collection, survey.FieldOf(step), note, deadline);
   LogInfo("balancer", spread.ok() ? "has spread a collection" : "could not spread a collection",
           {{"step", note}, {"status", spread}});
 }

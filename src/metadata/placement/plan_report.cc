@@ -67,7 +67,7 @@ v1::PlannedStep ReportStep(const Survey& survey, const balancer::Step& step) {
   v1::PlannedStep shown;
   if (step.kind == Kind::kSplit) shown.set_kind(v1::PlannedStep::SPLIT);
   if (step.kind == Kind::kMerge) shown.set_kind(v1::PlannedStep::MERGE);
-  if (step.kind == Kind::kSpread) shown.set_kind(v1::PlannedStep::SPREAD);
+  if (step.kind == Kind::kSpread || step.kind == Kind::kRespread) shown.set_kind(v1::PlannedStep::SPREAD);
   if (step.kind == Kind::kUnspread) shown.set_kind(v1::PlannedStep::UNSPREAD);
   if (step.goal == balancer::Goal::kZone) shown.set_goal(v1::PlannedStep::ZONE);
   if (step.goal == balancer::Goal::kDrain) shown.set_goal(v1::PlannedStep::DRAIN);
@@ -97,7 +97,7 @@ v1::PlacementPlan ReportPlan(const Survey& survey, const balancer::Plan& plan, s
     report.set_move_bytes(report.move_bytes() + (step.kind == Kind::kMove ? chunk.bytes : 0));
     report.set_splits(report.splits() + (step.kind == Kind::kSplit ? 1 : 0));
     report.set_merges(report.merges() + (step.kind == Kind::kMerge ? 1 : 0));
-    report.set_spreads(report.spreads() + (step.kind == Kind::kSpread ? 1 : 0));
+    report.set_spreads(report.spreads() + (step.kind == Kind::kSpread || step.kind == Kind::kRespread ? 1 : 0));
     report.set_unspreads(report.unspreads() + (step.kind == Kind::kUnspread ? 1 : 0));
     const bool is_wanted = collection.empty() || survey.collections[chunk.collection].name() == collection;
     if (is_wanted && report.steps_size() < kStepsInAReport) *report.add_steps() = ReportStep(survey, step);

@@ -3,12 +3,15 @@
 #include <mutex>
 #include <optional>
 
+#include "cluster/workload/reach.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
+#include "document/shard_key.h"
 #include "metadata/balancer/arrival.h"
 #include "metadata/catalog/collection_frontend.h"
 #include "metadata/node.h"
 #include "metadata/placement/zone_condition.h"
+#include "metadata/reshard/reshard_frontend.h"
 #include "metadata/state/global_indexes.h"
 #include "metadata/state/resharding.h"
 
@@ -16,7 +19,7 @@ namespace terrane::metadata {
 namespace {
 
 std::string WhyItCannotSpread(const v1::Collection& collection) {
-  if (!collection.unsharded()) return "it has a shard key";
+  if (!collection.unsharded() && !collection.spread()) return "it has a shard key";
   if (collection.options().has_view_on()) return "it is a view";
   if (collection.options().has_capped_bytes()) return "it is capped";
   if (IsBeingResharded(collection)) return "it is being resharded";
@@ -24,6 +27,14 @@ std::string WhyItCannotSpread(const v1::Collection& collection) {
   if (collection.write_gate().closed() && !collection.write_gate().covers_database()) return "it is closed to writes";
   const std::string& name = collection.name();
   return name.find(".tmp.agg_out.") == name.find('.') ? "$out is filling it" : "";
+}
+
+// `field`: as for SpreadAsPlanned.
+absl::StatusOr<std::string> KeyOfSpread(const std::string& field) {
+  if (field.empty()) return UnshardedKey();
+  const absl::StatusOr<document::ShardKeyPattern> pattern = document::ShardKeyPattern::OfSpread(field);
+  if (!pattern.ok()) return Annotate(pattern.status(), "field");
+  return pattern->spec();
 }
 
 absl::StatusOr<v1::CommandResult> CommitSpread(Node& node, const std::string& name, const std::string& note,
@@ -53,12 +64,15 @@ absl::StatusOr<v1::Collection> CollectionToPlace(Node& node, const std::string& 
   return *std::move(found);
 }
 
-absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::string& note, MonotonicTime deadline) {
+absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::string& field, const std::string& note,
+                             MonotonicTime deadline) {
   const std::unique_lock lock(node.sharding_mutex(), std::try_to_lock);
   if (!lock.owns_lock()) return Aborted("a collection is being changed");
   TERRANE_ASSIGN_OR_RETURN(const v1::Collection now, CollectionToPlace(node, seen.name()));
   if (now.id() != seen.id() || now.balancing().off() || !WhyBalancerKeepsWhole(now).empty() || !PolicyOf(node).spreads)
     return Aborted("the collection has changed meanwhile");
+  TERRANE_ASSIGN_OR_RETURN(const std::string key, KeyOfSpread(field));
+  if (key != now.shard_key()) return SpreadByResharding(node, now.name(), key, /*by_balancer=*/true, note, deadline);
   return CommitSpread(node, now.name(), note, /*by_balancer=*/true, deadline).status();
 }
 
@@ -70,15 +84,30 @@ absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const Quer
   TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion02Level));
   const std::string& name = request.collection();
   TERRANE_ASSIGN_OR_RETURN(v1::Collection collection, CollectionToPlace(node, name));
-  if (const std::string why = WhyItCannotSpread(collection); !collection.spread() && !why.empty())
+  if (request.by_ranges() && !request.field().empty()) return InvalidArgument("give only one of field and by_ranges");
+  const std::string field =
+      request.by_ranges() || !request.field().empty() ? request.field() : workload::FieldOfSpread(collection);
+  TERRANE_ASSIGN_OR_RETURN(const std::string key, KeyOfSpread(field));
+  const v1::Resharding& running = collection.resharding();
+  const bool reshards = key != collection.shard_key();
+  // The balancer's own resharding gives way, and the same one by hand continues.
+  const bool may_join = IsBeingResharded(collection) &&
+                        (running.by_balancer() || (running.kind() == v1::SPREAD && running.new_key() == key));
+  if (const std::string why = WhyItCannotSpread(collection);
+      (reshards || !collection.spread()) && !why.empty() && !may_join)
     return FailedPrecondition(name, " cannot be spread, because ", why);
   v1::SpreadCollectionResponse response;
-  std::string note = StrCat("an operator spreads ", name, " by ranges of _id.");
-  for (const std::string& cost : workload::CostsOfSpreading(collection, queries_of(name))) {
+  std::string note = StrCat("an operator spreads ", name, " by ", document::DescribeSpread(key), ".");
+  for (const std::string& cost : workload::CostsOfSpreading(collection, queries_of(name), field)) {
     StrAppend(&note, " ", cost);
     response.add_costs(cost);
   }
-  if ((!collection.spread() || collection.balancing().has_chosen_ms()) && !request.dry_run()) {
+  response.set_reshards(reshards);
+  if (reshards && !request.dry_run()) {
+    const std::unique_lock lock(node.sharding_mutex());
+    TERRANE_RETURN_IF_ERROR(SpreadByResharding(node, name, key, /*by_balancer=*/false, note, deadline));
+    TERRANE_ASSIGN_OR_RETURN(collection, CollectionToPlace(node, name));
+  } else if ((!collection.spread() || collection.balancing().has_chosen_ms()) && !request.dry_run()) {
     std::unique_lock lock(node.sharding_mutex());
     TERRANE_ASSIGN_OR_RETURN(const v1::CommandResult result,
                              CommitSpread(node, name, note, /*by_balancer=*/false, deadline));

@@ -12,7 +12,9 @@ namespace terrane::metadata {
 std::string WhyBalancerKeepsWhole(const v1::Collection& collection);
 
 // For the balancer. kAborted: the collection has changed since it was `seen`.
-absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::string& note, MonotonicTime deadline);
+// `field`: by whose hash it spreads; empty: by ranges of `_id`.
+absl::Status SpreadAsPlanned(Node& node, const v1::Collection& seen, const std::string& field, const std::string& note,
+                             MonotonicTime deadline);
 // By hand, so neither the settings nor the collection's BalancingOptions count. It may be repeated.
 absl::StatusOr<v1::SpreadCollectionResponse> SpreadByHand(Node& node, const QueriesOfCollection& queries_of,
                                                           const v1::SpreadCollectionRequest& request,

@@ -4,7 +4,9 @@
 #include <set>
 #include <thread>
 
+#include "absl/strings/str_format.h"
 #include "cluster/health/fullest_disk.h"
+#include "cluster/workload/reach.h"
 #include "cluster/workload/reports.h"
 #include "common/base/status.h"
 #include "document/shard_key.h"
@@ -169,6 +171,7 @@ class Surveyor::Reader {
     collection.unsharded = record.unsharded();
     if (record.unsharded()) collection.stays_whole = WhyBalancerKeepsWhole(record);
     collection.spread = record.spread();
+    collection.field = workload::FieldOfSpread(record);
     collection.entries = record.entries_of() != 0;
     collection.waits = WaitsForGlobalIndexes(record);
     snapshot_.reshards = snapshot_.reshards || IsBeingResharded(record);
@@ -206,6 +209,7 @@ class Surveyor::Reader {
     const auto takes = [](const balancer::Shard& shard) { return !shard.draining && !shard.incomplete; };
     usable_shards_ += static_cast<int>(std::ranges::count_if(snapshot_.shards, takes));
     auto earlier = std::exchange(surveyor_.watches_, {});
+    surveyor_.samples_.BeginSurvey(now, survey_.policy.rest);
     std::set<balancer::ShardIndex> shards;
     for (balancer::ChunkIndex i = 0; i < snapshot_.chunks.size(); ++i) {
       const balancer::Chunk& chunk = snapshot_.chunks[i];
@@ -233,13 +237,30 @@ class Surveyor::Reader {
     if (queries.empty()) return;
     // Drivers give ObjectIds by default.
     const auto key = survey_.load_keys.find(last);
-    const bool ascends = collection.spread ? collection.ascending
+    const bool ascends = collection.spread ? collection.ascending || collection.hashed
                                            : key == survey_.load_keys.end() || IsKeyWithTime(record, key->second) ||
                                                  snapshot_.chunks[last].shape == balancer::Shape::kWandering;
-    const auto prediction = workload::PredictSpread(record, queries, {usable_shards_, present_shards, ascends});
-    if (!prediction) return;
-    snapshot_.collections[snapshot_.chunks[last].collection].relief = prediction->relief;
-    survey_.predictions[record.id()] = *prediction;
+    const workload::SpreadCircumstances circumstances{usable_shards_, present_shards, ascends};
+    FieldSamples& samples = surveyor_.samples_;
+    const auto values_of = [&](const std::string& field) {
+      return samples.ValuesOf(surveyor_.node_, record.id(), field);
+    };
+    const auto best = surveyor_.node_.CheckLevel(kVersion03Level).ok()
+                          ? workload::PredictBestSpread(record, queries, circumstances, values_of)
+                          : workload::PredictSpread(record, queries, circumstances);
+    if (!best) return;
+    balancer::Collection& judged = snapshot_.collections[snapshot_.chunks[last].collection];
+    if (collection.spread) {
+      const auto values = workload::IsByField(judged.field) ? values_of(judged.field) : workload::FieldValues();
+      const auto present =
+          values ? workload::PredictSpread(record, queries, circumstances, {judged.field, *values}) : std::nullopt;
+      if (!present) return;
+      judged.present_relief = present->relief;
+      survey_.of_present_keys[record.id()] = *present;
+    }
+    judged.relief = best->relief;
+    judged.best_field = best->field;
+    survey_.predictions[record.id()] = *best;
   }
 
   void WatchGrowth() ABSL_EXCLUSIVE_LOCKS_REQUIRED(&Surveyor::mutex_) {
@@ -249,7 +270,7 @@ class Surveyor::Reader {
     for (balancer::ChunkIndex i = 0; i < snapshot_.chunks.size(); ++i) {
       const balancer::Chunk& chunk = snapshot_.chunks[i];
       balancer::Collection& collection = snapshot_.collections[chunk.collection];
-      if (!collection.spread) continue;
+      if (!collection.spread || collection.hashed) continue;
       is_measured = is_measured && !chunk.busy && snapshot_.shards[chunk.shard].answers;
       if (snapshot_.HasNext(i)) {
         bytes += chunk.bytes;
@@ -415,14 +436,19 @@ std::string Survey::NameOf(balancer::ChunkIndex chunk) const {
 }
 
 std::string Survey::NameOf(const balancer::Step& step) const {
-  return step.kind == balancer::Step::Kind::kUnspread ? snapshot.CollectionOf(step.chunk).name : NameOf(step.chunk);
+  return step.concerns_collection() ? snapshot.CollectionOf(step.chunk).name : NameOf(step.chunk);
+}
+
+std::string Survey::FieldOf(const balancer::Step& step) const {
+  const bool takes_best = step.kind != balancer::Step::Kind::kUnspread && step.need == balancer::Step::Need::kPays;
+  return takes_best ? snapshot.CollectionOf(step.chunk).best_field : "";
 }
 
 std::vector<std::string> Survey::CostsOf(const balancer::Step& step) const {
   const v1::Collection& collection = collections[snapshot.chunks[step.chunk].collection];
   std::vector<std::string> costs;
-  if (step.kind == balancer::Step::Kind::kSpread) {
-    costs = workload::CostsOfSpreading(collection, queries_of(collection.name()));
+  if (step.kind == balancer::Step::Kind::kSpread || step.kind == balancer::Step::Kind::kRespread) {
+    costs = workload::CostsOfSpreading(collection, queries_of(collection.name()), FieldOf(step));
   } else if (step.kind != balancer::Step::Kind::kUnspread) {
     return costs;
   }
@@ -433,7 +459,15 @@ std::vector<std::string> Survey::CostsOf(const balancer::Step& step) const {
 
 std::string Survey::PredictionFor(uint32_t collection_id) const {
   const auto prediction = predictions.find(collection_id);
-  return prediction == predictions.end() ? "" : workload::Describe(prediction->second);
+  if (prediction == predictions.end()) return "";
+  const workload::SpreadPrediction& best = prediction->second;
+  const auto present = of_present_keys.find(collection_id);
+  if (present == of_present_keys.end()) return workload::Describe(best);
+  std::string text = workload::Describe(present->second);
+  if (best.field != present->second.field && best.relief > present->second.relief)
+    absl::StrAppendFormat(&text, " By %s, they would serve %.1f times as many.", workload::DescribeKey(best.field),
+                          best.gain);
+  return text;
 }
 
 std::vector<std::string> Survey::Warnings(const balancer::Plan& plan) const {

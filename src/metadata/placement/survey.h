@@ -18,6 +18,7 @@
 #include "metadata/balancer/planner.h"
 #include "metadata/balancer/spread_watch.h"
 #include "metadata/placement/chunk_frontend.h"
+#include "metadata/placement/field_samples.h"
 #include "terrane/v1/metadata_state.pb.h"
 
 namespace terrane::metadata {
@@ -45,7 +46,8 @@ struct Survey {
   std::map<balancer::ChunkIndex, std::string> load_keys;       // ChunkMeasure.key
   std::set<balancer::ChunkIndex> just_moved;                   // within kBetweenRequiredMoves
   std::map<uint32_t, std::string> titles;                      // by id: which index a hidden collection serves
-  std::map<uint32_t, workload::SpreadPrediction> predictions;  // by id
+  std::map<uint32_t, workload::SpreadPrediction> predictions;  // by id, for the best key
+  std::map<uint32_t, workload::SpreadPrediction> of_present_keys;  // the same, for a spread collection
   QueriesOfCollection queries_of;
 
   v1::KeyRange RangeOf(balancer::ChunkIndex chunk) const;
@@ -53,6 +55,8 @@ struct Survey {
   std::string NameOf(balancer::ChunkIndex chunk) const;
   // The same for the chunk of a step, or its whole collection.
   std::string NameOf(const balancer::Step& step) const;
+  // By whose hash the step spreads its collection. Empty: by ranges of `_id`.
+  std::string FieldOf(const balancer::Step& step) const;
   // None unless the step is a spread, or takes one back.
   std::vector<std::string> CostsOf(const balancer::Step& step) const;
   // Empty: there is none.
@@ -92,6 +96,7 @@ class Surveyor {
   // The last known loads. A chunk keeps its load after a move, until its new shard has measured it.
   std::map<ChunkFrontend::ChunkName, float> loads_ ABSL_GUARDED_BY(mutex_);
   std::map<ChunkFrontend::ChunkName, MonotonicTime> indivisible_until_ ABSL_GUARDED_BY(mutex_);
+  FieldSamples samples_ ABSL_GUARDED_BY(mutex_);
   workload::RecentQueries recent_ ABSL_GUARDED_BY(mutex_);
   std::map<uint32_t, balancer::SpreadWatch> watches_ ABSL_GUARDED_BY(mutex_);  // by id of a collection
   std::map<uint32_t, balancer::GrowthWatch> growth_ ABSL_GUARDED_BY(mutex_);   // by id of a spread one

@@ -35,8 +35,6 @@ absl::Status CheckFieldsFitKind(const v1::ReshardRequest& request) {
         "an unsharded collection has one chunk, so give at most one shard, and no chunks, split_points or zones");
   if (request.kind() == v1::UNSHARD && !request.shard_key().empty() && request.shard_key() != UnshardedKey())
     return InvalidArgument("an unsharded collection has no shard_key");
-  if (request.kind() == v1::SPREAD && (request.step() == 0 || request.shard_key() != UnshardedKey()))
-    return InvalidArgument("kind: only a restore may use SPREAD, with the shard key {_id: 1}");
   if (request.kind() != v1::UNSHARD && request.shard_key().empty()) return InvalidArgument("shard_key is missing");
   const int most_shards = request.split_points().empty() ? kMaxChunks / kChunksPerShard : kMaxChunks;
   if (request.shards_size() > most_shards) return InvalidArgument("shards: at most ", most_shards);
@@ -63,7 +61,10 @@ absl::Status SortAndCheckZones(google::protobuf::RepeatedPtrField<v1::Zone>* zon
 absl::StatusOr<v1::Resharding> WantedResharding(const v1::ReshardRequest& request) {
   TERRANE_RETURN_IF_ERROR(CheckFieldsFitKind(request));
   TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern,
-                           ReadShardKey(request.kind() == v1::UNSHARD ? UnshardedKey() : request.shard_key()));
+                           ReadShardKey(request.kind() == v1::UNSHARD ? UnshardedKey() : request.shard_key(),
+                                        /*of_spread=*/request.kind() == v1::SPREAD));
+  if (request.kind() == v1::SPREAD && !pattern.is_spread() && pattern.spec() != UnshardedKey())
+    return InvalidArgument("shard_key: a spread has {_id: 1} or the key of a hash");
   // With a hashed key, this checks only the numbers.
   TERRANE_RETURN_IF_ERROR(SplitPoints(request.chunks(), request.split_points(), {}, /*shards=*/1).status());
   if (request.max_pause_ms() < 0 || request.max_pause_ms() > kLongestReshardPauseMs)
@@ -102,6 +103,8 @@ absl::StatusOr<v1::ReshardingStatus> CommitForResharding(Node& node, const std::
 
 absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::ReshardRequest& request,
                                                      MonotonicTime deadline) {
+  if (request.kind() == v1::SPREAD && request.step() == 0)
+    return InvalidArgument("kind: only a restore may use SPREAD; others call SpreadCollection");
   v1::MetadataCommand command;
   v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
   start.set_collection(request.name());
@@ -126,6 +129,21 @@ absl::Status TakeBackSpread(Node& node, const std::string& name, const std::stri
   start.set_collection(name);
   TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
   start.mutable_wanted()->set_by_balancer(true);
+  return CommitForResharding(node, name, "", std::move(command), deadline).status();
+}
+
+absl::Status SpreadByResharding(Node& node, const std::string& name, const std::string& key, bool by_balancer,
+                                const std::string& note, MonotonicTime deadline) {
+  TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion03Level));
+  v1::ReshardRequest request;
+  request.set_kind(v1::SPREAD);
+  request.set_shard_key(key);
+  v1::MetadataCommand command;
+  command.set_note(note);
+  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
+  start.set_collection(name);
+  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
+  start.mutable_wanted()->set_by_balancer(by_balancer);
   return CommitForResharding(node, name, "", std::move(command), deadline).status();
 }
 

@@ -73,6 +73,11 @@ std::optional<v1::Index> IdIndexOfTarget(const v1::Collection& source, const doc
   v1::Index wanted = document::IdIndex(source.options().collation());
   wanted.set_unique(GainsCollatedIds(source));
   if (wanted.unique()) return wanted;
+  if (new_key.is_spread()) {
+    // A restore builds its indexes afterwards. The source of any other spread by a field has this one, with its entries.
+    const bool is_passed_on = new_key.is_spread_by_field() || !source.options().collation().empty();
+    return is_passed_on || source.resharding().step() != 0 ? std::nullopt : std::optional(wanted);
+  }
   if (new_key.paths().front() == "_id") return std::nullopt;
   // The entries of a global index name the old shard keys. After the switch, they find their documents by `_id`.
   bool has_global = false;

@@ -113,10 +113,18 @@ absl::StatusOr<std::vector<std::string>> ReshardStep::ChooseShards() {
 absl::StatusOr<std::vector<std::string>> ReshardStep::ChooseSplitPoints(const document::ShardKeyPattern& pattern,
                                                                         size_t shards) {
   if (record_.kind() == v1::UNSHARD) return std::vector<std::string>();
+  if (pattern.is_spread() && record_.split_points().empty()) {
+    // A search without the key reads each copy by itself, so each shard gets one. The balancer splits large ones.
+    std::vector<std::string> points = pattern.InitialSplitPoints(static_cast<int>(shards));
+    // At the switch, the digest of this chunk shows whether there are arrays.
+    if (pattern.is_spread_by_field()) points.insert(points.begin(), document::KeysOfArrays().max.value_or(""));
+    return points;
+  }
   if (pattern.hashed() || !record_.split_points().empty())
     return SplitPoints(record_.chunks(), record_.split_points(), pattern, shards);
   TERRANE_ASSIGN_OR_RETURN(std::vector<std::string> keys, SampleKeys());
-  const int wanted = record_.chunks() > 0 ? record_.chunks() : static_cast<int>(shards) * kChunksPerShard;
+  const int for_each_shard = record_.kind() == v1::SPREAD ? 1 : kChunksPerShard;
+  const int wanted = record_.chunks() > 0 ? record_.chunks() : static_cast<int>(shards) * for_each_shard;
   return SplitPointsOfSample(std::move(keys), wanted);
 }
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "document/shard_key.h"
 #include "metadata/reshard/reshard_plan.h"
 #include "metadata/reshard/reshard_step.h"
 #include "metadata/shard_reports.h"
@@ -142,7 +143,7 @@ absl::StatusOr<v1::MetadataCommand::AdvanceResharding> ReshardStep::FenceAndProv
   *proof.mutable_source_digest() = fenced.digest;
   TERRANE_ASSIGN_OR_RETURN(*proof.mutable_target_digest(), Seal(fenced.time, deadline));
   if (node_.CheckLevel(kVersion03Level).ok()) {
-    TERRANE_ASSIGN_OR_RETURN(*proof.mutable_new_digest(), DigestOfTarget(deadline));
+    TERRANE_RETURN_IF_ERROR(DescribeTarget(deadline, &proof));
   }
   while (IsHeldAt("fencing.commit")) {
     TERRANE_RETURN_IF_ERROR(CheckStillWanted());
@@ -152,22 +153,25 @@ absl::StatusOr<v1::MetadataCommand::AdvanceResharding> ReshardStep::FenceAndProv
   return proof;
 }
 
-// Under the new key, for backups. Nothing changes the target between its seal and the switch.
-absl::StatusOr<v1::Digest> ReshardStep::DigestOfTarget(MonotonicTime deadline) const {
+// Sets `new_digest` and `has_arrays`. Nothing changes the target between its seal and the switch.
+absl::Status ReshardStep::DescribeTarget(MonotonicTime deadline, v1::MetadataCommand::AdvanceResharding* proof) const {
   const ShardReports reports = DescribeCollections(node_, {record_.target()}, deadline);
-  return node_.Read([&](const State& state) -> absl::StatusOr<v1::Digest> {
+  return node_.Read([&](const State& state) -> absl::Status {
     const State::CollectionEntry* const target = state.FindCollection(CollectionId(record_.target()));
     if (target == nullptr) return Aborted("the resharding was cancelled");
-    v1::Digest sum;
+    const auto pattern = document::ShardKeyPattern::Parse(record_.new_key());
     for (const auto& [min, chunk] : target->chunks) {
       const auto report = reports.find(chunk.shard());
       const auto parts = report != reports.end() && report->second.ok()
                              ? PartsOf(*report->second, chunk.copy_id(), chunk.range())
                              : std::vector<const v1::OwnedChunk*>();
       if (parts.empty()) return Unavailable("shard ", chunk.shard(), " does not answer");
-      AddDigest(SumOf(parts).documents(), &sum);
+      const v1::Digest digest = SumOf(parts).documents();
+      AddDigest(digest, proof->mutable_new_digest());
+      if (pattern.ok() && pattern->is_spread_by_field() && digest.count() > 0 && min < document::KeysOfArrays().max)
+        proof->set_has_arrays(true);
     }
-    return sum;
+    return absl::OkStatus();
   });
 }
 

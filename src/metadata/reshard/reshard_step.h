@@ -83,7 +83,7 @@ class ReshardStep {
   absl::Status OpenFences();
   absl::Status Switch();
   absl::Status AwaitProxies() const;
-  absl::StatusOr<v1::Digest> DigestOfTarget(MonotonicTime deadline) const;
+  absl::Status DescribeTarget(MonotonicTime deadline, v1::MetadataCommand::AdvanceResharding* proof) const;
   absl::StatusOr<v1::MetadataCommand::AdvanceResharding> FenceAndProve();
   absl::StatusOr<v1::Digest> Seal(uint64_t after_time, MonotonicTime deadline);
 

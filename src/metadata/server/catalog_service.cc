@@ -39,7 +39,8 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, Collec
                                                               const v1::RestoreCollectionRequest& request,
                                                               MonotonicTime deadline) {
   TERRANE_RETURN_IF_ERROR(CheckCollectionName(request.name()));
-  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, ReadShardKey(request.shard_key()));
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern,
+                           ReadShardKey(request.shard_key(), request.spread()));
   TERRANE_RETURN_IF_ERROR(node.Barrier(deadline));
   AwaitEarlierCall(node, backend, request.name(), deadline);
   v1::MetadataCommand command;
@@ -47,8 +48,9 @@ absl::StatusOr<v1::CreateCollectionResponse> CreateWithChunks(Node& node, Collec
   v1::MetadataCommand::CreateCollection& create = *command.mutable_create_collection();
   create.set_name(request.name());
   create.set_shard_key(pattern.spec());
-  if (request.spread() && pattern.spec() != UnshardedKey())
-    return InvalidArgument("spread: the shard key must be {_id: 1}");
+  if (pattern.is_spread()) TERRANE_RETURN_IF_ERROR(node.CheckLevel(kVersion03Level));
+  if (request.spread() && !pattern.is_spread() && pattern.spec() != UnshardedKey())
+    return InvalidArgument("spread: the shard key must be {_id: 1}, or that of a spread by a hash");
   create.set_spread(request.spread());
   create.set_step(request.step());
   for (const v1::Chunk& chunk : request.chunks()) {

@@ -100,7 +100,8 @@ absl::Status Transition::Apply(const v1::MetadataCommand::CollectionReady& comma
   if (record.replaces() != 0) {
     const uint32_t replaced = record.replaces();
     const v1::Collection& old = state_.collections_[replaced].record;
-    if (!old.spread() || !record.unsharded())
+    const bool is_hidden = old.spread() ? record.unsharded() || record.spread() : old.unsharded() && record.spread();
+    if (!is_hidden)
       NoteSchemaChange(record, (old.unsharded() || old.spread()) && !record.unsharded() ? v1::SchemaChange::SHARD
                                                                                         : v1::SchemaChange::RESHARD);
     record.set_state(v1::Collection::READY);  // so that it is not dropped together with the other one

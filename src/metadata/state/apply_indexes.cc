@@ -6,6 +6,7 @@
 #include "document/value.h"
 #include "metadata/state/global_indexes.h"
 #include "metadata/state/index_variants.h"
+#include "metadata/state/spread_ids.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -27,6 +28,7 @@ bool SameDefinition(v1::Index a, v1::Index b) {
     index->clear_state();
     index->clear_problem();
     index->clear_global();
+    index->clear_ends_with_id();
     index->clear_max_entries_bytes();
     index->clear_background();
     index->clear_fingerprint();
@@ -128,6 +130,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DropIndex& command) {
   if (index == indexes->end()) {
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_INDEX,
                   StrCat(record.name(), " has no index ", command.name()));
+  }
+  if (index->name() == "_id_" && index->state() != v1::Index::FAILED && NeedsIdIndexOfSpread(record)) {
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat(record.name(), " needs the index _id_ for its spread"));
   }
   if (index->name() == "_id_" && index->unique() && index->state() != v1::Index::FAILED &&
       (record.options().has_capped_bytes() || !index->collation().empty())) {

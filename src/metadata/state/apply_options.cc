@@ -3,6 +3,7 @@
 #include <set>
 
 #include "document/collection_kind.h"
+#include "document/shard_key.h"
 #include "metadata/state/transition.h"
 
 namespace terrane::metadata {
@@ -46,11 +47,11 @@ absl::Status Transition::CheckMayShard(const v1::Collection& collection) {
                 StrCat(collection.name(), " is capped, so it cannot be sharded"));
 }
 
-// Texts that are equal under a collation can lie on different shards.
+// With a shard key, equal ids can lie on different shards.
 bool Transition::RelaxIdIndex(v1::Collection* collection) {
   bool has_changed = false;
   for (v1::Index& index : *collection->mutable_indexes()) {  // it may have a variant
-    if (index.name() != "_id_" || !index.unique() || index.collation().empty()) continue;
+    if (index.name() != "_id_" || !index.unique() || (index.collation().empty() && !index.ends_with_id())) continue;
     index.clear_unique();
     has_changed = true;
   }
@@ -108,6 +109,16 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ConfigureCollection& c
     Change();
     entry->record.clear_unlisted_until_ms();
     *out_.delta.add_collections() = *out_.result.mutable_collection() = entry->record;
+    return absl::OkStatus();
+  }
+  if (command.spread_arrays() != v1::CollectionOptions::NO_ARRAYS) {  // change streams need not know that
+    // One stage at a time, because another collection may have taken the name.
+    if (command.spread_arrays() == entry->record.options().spread_arrays() + 1 &&
+        document::IsKeyOfSpread(entry->record.shard_key())) {
+      entry->record.mutable_options()->set_spread_arrays(command.spread_arrays());
+      TellSchema(&entry->record);
+    }
+    *out_.result.mutable_collection() = entry->record;
     return absl::OkStatus();
   }
   if (command.writer() != 0) TERRANE_RETURN_IF_ERROR(CheckWriter(entry->record, command.writer()));

@@ -5,8 +5,11 @@
 #include <algorithm>
 
 #include "common/limits/feature_level.h"
+#include "document/index/index_key.h"
+#include "document/schema_specs.h"
 #include "document/shard_key.h"
 #include "metadata/state/index_variants.h"
+#include "metadata/state/spread_ids.h"
 #include "metadata/state/transition.h"
 #include "metadata/state/zone_checks.h"
 
@@ -46,6 +49,8 @@ bool NeedsNoResharding(const State::CollectionEntry& entry, const Record& wanted
   if (wanted.kind() == v1::UNSHARD)
     return collection.unsharded() &&
            (wanted.shards().empty() || wanted.shards(0) == entry.chunks.begin()->second.shard());
+  if (wanted.kind() == v1::SPREAD && collection.spread())
+    return IsSameShardKey(collection.shard_key(), wanted.new_key());
   return wanted.kind() != v1::REDISTRIBUTE && !collection.unsharded() && !collection.spread() &&
          IsSameShardKey(collection.shard_key(), wanted.new_key());
 }
@@ -59,6 +64,8 @@ absl::Status CheckKindOfResharding(const v1::Collection& collection, const Recor
   const std::string& name = collection.name();
   if (wanted.kind() == v1::UNSHARD && collection.unsharded())
     return FailedPrecondition(name, " is not sharded. To bring it to another shard, move it");
+  if (wanted.kind() == v1::SPREAD && wanted.step() == 0 && !collection.unsharded() && !collection.spread())
+    return FailedPrecondition(name, " cannot be spread, because it has a shard key");
   if (wanted.kind() == v1::REFINE && (collection.unsharded() || collection.spread()))
     return FailedPrecondition(name, " is not sharded, so it has no shard key to refine");
   if (wanted.kind() == v1::REFINE && !ShardKeyBeginsWith(wanted.new_key(), collection.shard_key()))
@@ -164,7 +171,9 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   v1::Collection& collection = entry->record;
   const Record& wanted = command.wanted();
   const bool is_under_way = IsBeingResharded(collection) && collection.resharding().stage() != Record::CANCELLING;
-  if (wanted.by_balancer() && !(collection.spread() && collection.balancing().has_chosen_ms()))
+  const bool balancer_may = collection.spread() ? collection.balancing().has_chosen_ms()
+                                                : wanted.kind() == v1::SPREAD && !collection.balancing().never_spread();
+  if (wanted.by_balancer() && !balancer_may)
     return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN, "the collection has changed meanwhile");
   if (is_under_way ? IsSameResharding(collection.resharding(), wanted) : NeedsNoResharding(*entry, wanted)) {
     *out_.result.mutable_collection() = collection;
@@ -197,7 +206,10 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartResharding& comma
   record.set_step(wanted.step());
   record.set_by_balancer(wanted.by_balancer());
   if (wanted.by_balancer()) collection.mutable_balancing()->set_chosen_ms(now_ms_);
+  if (wanted.kind() == v1::SPREAD && !wanted.by_balancer() && collection.has_balancing())
+    collection.mutable_balancing()->clear_chosen_ms();
   EnterStage(&collection, Record::PREPARING);
+  if (SpreadsByField(record)) MakeIdsUnique(&collection);
   *out_.result.mutable_collection() = collection;
   return absl::OkStatus();
 }
@@ -232,6 +244,35 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SteerResharding& comma
   return absl::OkStatus();
 }
 
+void Transition::MakeIdsUnique(v1::Collection* collection) {
+  const auto known = std::ranges::find(*collection->mutable_indexes(), "_id_", &v1::Index::name);
+  if (known == collection->mutable_indexes()->end()) {
+    v1::Index index = document::IdIndex("");
+    index.set_format(document::kIndexFormat);
+    index.set_max_entries_bytes(document::kMaxEntriesBytes);
+    AddIndex(index, collection).set_unique(true);
+  } else if (known->unique()) {
+    return;
+  } else {
+    known->set_unique(true);
+  }
+  TellSchema(collection);
+}
+
+// Without a collation, only a spread by a field needs that.
+void Transition::UndoMakeIdsUnique(v1::Collection* collection) {
+  const auto index = std::ranges::find(*collection->mutable_indexes(), "_id_", &v1::Index::name);
+  if (index == collection->mutable_indexes()->end() || !index->collation().empty() ||
+      !ContainsShardKey(*index, collection->shard_key()))
+    return;
+  if (document::IsKeyOfSpread(collection->shard_key())) {
+    index->clear_unique();
+  } else {
+    collection->mutable_indexes()->erase(index);
+  }
+  TellSchema(collection);
+}
+
 void Transition::EndSwitchAttempt(v1::Collection* collection) {
   for (auto& [min, chunk] : state_.collections_[collection->id()].chunks) {
     chunk.set_token(chunk.token() + 1);
@@ -252,6 +293,7 @@ void Transition::CancelResharding(v1::Collection* collection, const std::string&
   record.clear_stopped();
   record.clear_split_points();
   EnterStage(collection, Record::CANCELLING);
+  if (SpreadsByField(record)) UndoMakeIdsUnique(collection);
 }
 
 void Transition::PassOnSchema(v1::Collection* source, const v1::MetadataCommand::AdvanceResharding& command) {
@@ -259,12 +301,14 @@ void Transition::PassOnSchema(v1::Collection* source, const v1::MetadataCommand:
   const v1::Collection before = target;
   target.clear_indexes();
   for (const v1::Index& index : source->indexes()) {
-    // The documents of an unsharded collection are in the order of `_id` themselves.
-    const bool is_outdated = command.has_id_index() || (target.unsharded() && !index.unique());
+    // Such documents are in the order of `_id` themselves.
+    const bool is_in_order = target.unsharded() || (target.spread() && !document::IsKeyOfSpread(target.shard_key()));
+    const bool is_outdated = command.has_id_index() || (is_in_order && (!index.unique() || index.collation().empty()));
     if (index.name() != "_id_" || !is_outdated) *target.add_indexes() = index;
   }
-  if (!target.unsharded()) RelaxIdIndex(&target);
+  if (!target.unsharded() && !target.spread()) RelaxIdIndex(&target);
   if (source->has_options()) *target.mutable_options() = source->options();
+  if (target.has_options()) target.mutable_options()->clear_spread_arrays();
   target.set_next_index_id(std::max(source->next_index_id(), target.next_index_id()));
   if (command.has_id_index()) {
     const v1::Index* const own = OwnIdIndex(*source, before, command.id_index());
@@ -313,6 +357,10 @@ absl::Status Transition::SwitchToTarget(v1::Collection* source, const v1::Metada
   record.clear_stopped();
   record.clear_reason();
   EnterStage(&target, Record::SWITCHED);
+  if (command.has_arrays()) {  // no proxy knows the target yet, so none has to be stopped
+    target.mutable_options()->set_spread_arrays(v1::CollectionOptions::ARRAYS_ALLOWED);
+    target.set_schema_revision(Change());
+  }
   v1::MetadataCommand::CollectionReady ready;
   ready.set_collection_id(target.id());
   TERRANE_RETURN_IF_ERROR(Apply(ready));

@@ -129,10 +129,13 @@ absl::Status Transition::Apply(const v1::MetadataCommand::ShardCollection& comma
   if (command.spreads() && !record.unsharded())
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat(command.name(), " is sharded already"));
-  const bool in_place = command.spreads() || (command.shard_key() == UnshardedKey() && command.split_points().empty());
+  const bool in_place = command.spreads() || (command.shard_key() == UnshardedKey() && command.split_points().empty() &&
+                                              !document::IsKeyOfSpread(record.shard_key()));
   if (record.spread() && !in_place)
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::NOT_EMPTY,
-                  StrCat(command.name(), " is spread. Shard it by _id, or use terrane collection reshard"));
+                  StrCat(command.name(), document::IsKeyOfSpread(record.shard_key())
+                                             ? " is spread by a hash; use terrane collection reshard"
+                                             : " is spread. Shard it by _id, or use terrane collection reshard"));
   if (!record.unsharded() && !record.spread()) {
     // The same command may have come before.
     if (record.shard_key() == command.shard_key()) return absl::OkStatus();

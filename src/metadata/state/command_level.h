@@ -53,6 +53,7 @@ inline bool HasPlacementOfVersion03(const v1::MetadataCommand& command) {
   const v1::Resharding& wanted = command.start_resharding().wanted();
   return command.create_unsharded().has_layout() || command.shard_collection().by_balancer() ||
          command.configure_balancing().options().has_chosen_ms() || wanted.by_balancer() || wanted.step() != 0 ||
+         wanted.kind() == v1::SPREAD || command.configure_collection().spread_arrays() != 0 ||
          command.advance_resharding().schema_revision() != 0 || command.advance_resharding().has_new_digest();
 }
 

@@ -19,7 +19,8 @@ bool NeedsEntries(const v1::Collection& collection, const v1::Index& index) {
   if ((!index.unique() && !index.prepare_unique()) || index.state() == v1::Index::FAILED) return false;
   if (!IsLocalIn(collection, index)) return true;
   const v1::Resharding& resharding = collection.resharding();
-  const bool ends_being_unique = index.name() == "_id_" && !index.collation().empty();
+  const bool ends_being_unique =
+      index.name() == "_id_" && !index.collation().empty() && resharding.kind() != v1::SPREAD;
   return IsBeingResharded(collection) && IsBeforeSwitch(resharding) && resharding.kind() != v1::UNSHARD &&
          !ends_being_unique && !ContainsShardKey(index, resharding.new_key());
 }
@@ -33,8 +34,10 @@ bool FitGlobalIndex(const v1::Collection& collection, bool has_one_chunk, v1::In
   v1::GlobalIndex& global = *index->mutable_global();
   // The entries have the old shard keys of their documents.
   if (IsBeingFilled(collection)) global.clear_next_sweep_ms();
-  // A shard's own check is exact only while equal values lie in one chunk. It stays until the entries can replace it.
-  const bool alone = global.alone() || (!IsLocalIn(collection, *index) && (!has_one_chunk || !LacksEntries(*index)));
+  // A shard's own check is exact only while equal values lie in one chunk, and its entries are those values. It stays until
+  // the global entries can replace it.
+  const bool alone = global.alone() || index->ends_with_id() ||
+                     (!IsLocalIn(collection, *index) && (!has_one_chunk || !LacksEntries(*index)));
   const bool changes = !was_global || alone != global.alone();
   global.set_alone(alone);
   return changes;
@@ -81,8 +84,12 @@ std::vector<v1::Zone> ZonesOfEntries(const v1::Collection& collection) {
 
 bool FitGlobalIndexes(v1::Collection* collection, bool has_one_chunk) {
   bool changes = false;
-  for (v1::Index& index : *collection->mutable_indexes())
+  const bool ends_with_id = document::IsKeyOfSpread(collection->shard_key());
+  for (v1::Index& index : *collection->mutable_indexes()) {
+    changes = changes || index.ends_with_id() != ends_with_id;
+    index.set_ends_with_id(ends_with_id);
     changes = FitGlobalIndex(*collection, has_one_chunk, &index) || changes;
+  }
   return changes;
 }
 

@@ -53,6 +53,9 @@ class Transition {
   absl::Status CheckMayShard(const v1::Collection& collection);
   // For a collection that is sharded from now on. Returns whether it has changed.
   static bool RelaxIdIndex(v1::Collection* collection);
+  // For a resharding that spreads the collection by a field (spread_ids.h).
+  void MakeIdsUnique(v1::Collection* collection);
+  void UndoMakeIdsUnique(v1::Collection* collection);
   // apply_global_indexes.cc
   void TellSchema(v1::Collection* collection);
   uint32_t AddEntries(uint32_t collection, const google::protobuf::RepeatedPtrField<std::string>& shards);

@@ -24,6 +24,7 @@ void ReadQuery(std::string_view bson, access::Operation* operation) {
     const std::string_view part = field.value.AsDocument();
     if (field.name == "filter" || field.name == "query" || field.name == "pipeline" || field.name == "q")
       operation->query.filter = part;
+    if (field.name == "u" || field.name == "update") operation->query.update = part;
     if (field.name == "sort") operation->query.sort = part;
     if (field.name == "collation") operation->query.collation = part;
   }

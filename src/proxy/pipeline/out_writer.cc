@@ -31,7 +31,8 @@ std::optional<v1::Layout> LayoutLike(const routing::ChunkMap& map, CollectionId 
     chunks.push_back(chunk);
     if (!std::ranges::contains(shards, chunk->shard)) shards.push_back(chunk->shard);
   }
-  if (chunks.size() < 2) return std::nullopt;
+  // The bounds of hashes say nothing about ranges of `_id`.
+  if (chunks.size() < 2 || document::IsKeyOfSpread(map.FindCollection(collection)->shard_key)) return std::nullopt;
   v1::Layout layout;
   const size_t parts = std::max<size_t>(shards.size(), 2);
   for (size_t part = 0; part < parts; ++part) {
@@ -132,6 +133,7 @@ class OutWriter final : public PipelineWriter {
       index.clear_state();
       index.clear_format();
       index.clear_global();
+      index.clear_ends_with_id();
       definitions.insert(index.SerializeAsString());
     }
     return definitions;
@@ -147,12 +149,13 @@ class OutWriter final : public PipelineWriter {
       co_return FailedPrecondition(target_,
                                    " is sharded, and only an unsharded collection can be replaced; use $merge");
     if (!may_exist_ && routes != nullptr && step_ != nullptr) layout_ = LayoutLike(*map, routes->id);
-    if (routes != nullptr && routes->options != nullptr) TERRANE_CO_RETURN_IF_ERROR(TakeOptions(routes->options));
+    if (routes != nullptr && routes->options != nullptr) TERRANE_CO_RETURN_IF_ERROR(TakeOptions(*routes->options));
     absl::StatusOr<std::vector<v1::Index>> indexes = co_await IndexesOf(target_);
     if (IsNoSuchCollection(indexes.status())) indexes.emplace();
-    if (indexes.ok())
-      std::erase_if(*indexes,
-                    [](const v1::Index& one) { return one.state() == v1::Index::FAILED || one.uncommitted(); });
+    const auto is_left_out = [](const v1::Index& one) {
+      return one.state() == v1::Index::FAILED || one.uncommitted() || (one.name() == "_id_" && one.collation().empty());
+    };
+    if (indexes.ok()) std::erase_if(*indexes, is_left_out);
     co_return indexes;
   }
 
@@ -172,7 +175,10 @@ class OutWriter final : public PipelineWriter {
     return absl::OkStatus();
   }
 
-  absl::Status TakeOptions(const std::shared_ptr<const v1::CollectionOptions>& options) {
+  absl::Status TakeOptions(v1::CollectionOptions of_target) {
+    of_target.clear_spread_arrays();
+    if (of_target.ByteSizeLong() == 0 && options_ == nullptr) return absl::OkStatus();
+    const auto options = std::make_shared<const v1::CollectionOptions>(std::move(of_target));
     if (options->has_view_on())
       return rpc::WithReason(FailedPrecondition(target_, " is a view, so it cannot be replaced"),
                              v1::ErrorDetail::IS_A_VIEW);

@@ -133,6 +133,20 @@ std::string PipelineReads::PreferredOrder(const std::string& collection, const q
   return keys.ok() ? proxy::PreferredOrder(*own, context_.search, *keys) : "";
 }
 
+bool PipelineReads::LacksNaturalOrder(const std::string& collection, const query::SortedRead& read) const {
+  const auto known = known_.find(collection);
+  std::shared_ptr<const OpenCollection> opened = known != known_.end() ? known->second.collection : nullptr;
+  if (opened == nullptr) {
+    const auto map = context_.statement.environment->calls->table->Get();
+    const routing::CollectionRoutes* const routes = map->FindCollection(FullName(collection));
+    if (routes == nullptr || !routes->spread) return false;
+    opened = context_.statement.environment->catalog->Known(routes->id).value_or(nullptr);
+  }
+  if (opened == nullptr || !opened->pattern.is_spread()) return false;
+  const absl::StatusOr<FilterPlan> keys = PlanFilter(opened->pattern, read.filter, read.now_ms);
+  return keys.ok() && proxy::LacksNaturalOrder(*opened, *keys);
+}
+
 void PipelineReads::NoteMerge(const std::string& collection, const query::Pipeline& merge) {
   if (collection.empty() && context_.statement.plans != nullptr)
     context_.statement.plans->SetMergeStages(merge.StepNames());
@@ -316,6 +330,11 @@ absl::StatusOr<Query> PipelineReads::QueryOf(const StatementContext& statement, 
   query.sort = read.sort;
   query.preferred = read.preferred;
   query.is_sorted = !read.in_key_order;
+  if (query.is_sorted && read.sort.empty()) {
+    query.needs_order_of_ids = proxy::LacksNaturalOrder(*statement.collection, query.keys);
+    if (query.needs_order_of_ids && query.preferred.empty() && !HintsOrder(query.options))
+      query.preferred = BsonOfIdOrder();
+  }
   // $sort keeps ties in key order. Drivers do not expect that.
   if (!context_.search.of_driver()) {
     query.order.emplace().set_fields(read.sort);

@@ -25,6 +25,7 @@ class PipelineReads final : public query::FlowHost {
   absl::StatusOr<std::optional<query::View>> ViewOf(const std::string& collection,
                                                     const query::Pipeline& reader) override;
   bool HasHintedOrder(const std::string& collection) const override;
+  bool LacksNaturalOrder(const std::string& collection, const query::SortedRead& read) const override;
   std::string PreferredOrder(const std::string& collection, const query::SortedRead& read) const override;
   void NoteMerge(const std::string& collection, const query::Pipeline& merge) override;
   int64_t Examined() const override { return *examined_; }

@@ -5,6 +5,7 @@
 #include "cluster/routing/range_proto.h"
 #include "document/builder.h"
 #include "document/extended_json.h"
+#include "document/index/index_order.h"
 #include "document/pipeline/needs.h"
 #include "document/search/ranked_filter.h"
 #include "document/sort_order.h"
@@ -16,12 +17,14 @@ namespace terrane::proxy {
 namespace {
 
 void ChooseOrder(const OpenCollection& collection, const std::string& token, Query* query) {
+  query->needs_order_of_ids = query->sort.empty() && query->follows_keys && LacksNaturalOrder(collection, query->keys);
   if (query->sort.empty() && !token.empty()) {
-    query->is_sorted = query->options.in_index_order() && IsSortedToken(token);
+    query->is_sorted = (query->options.in_index_order() || collection.pattern.is_spread()) && IsSortedToken(token);
   } else if (query->sort.empty() && HintsOrder(query->options)) {
     query->is_sorted = !query->keys.full_key();
   } else {
     if (query->sort.empty()) query->preferred = PreferredOrder(collection, query->options, query->keys);
+    if (query->needs_order_of_ids && query->preferred.empty()) query->preferred = BsonOfIdOrder();
     query->is_sorted = !query->sort.empty() || !query->preferred.empty();
   }
 }
@@ -131,6 +134,15 @@ PackedStrings InFormat(v1::DocumentFormat format, PackedStrings documents) {
   PackedStrings texts;
   for (const std::string_view one : documents) texts.Add(document::ToRelaxedJson(one));
   return texts;
+}
+
+bool LacksNaturalOrder(const OpenCollection& collection, const FilterPlan& keys) {
+  return !collection.pattern.IsNaturalOrder(keys.ranges);
+}
+
+const std::string& BsonOfIdOrder() {
+  static const auto* const bson = new std::string(document::OrderOfIds().ToBson());
+  return *bson;
 }
 
 std::string PreferredOrder(const OpenCollection& collection, const v1::SearchOptions& search, const FilterPlan& keys) {

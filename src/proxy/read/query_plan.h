@@ -25,6 +25,9 @@ absl::StatusOr<PlannedProjection> PlanProjection(v1::DocumentFormat format, cons
 // The BSON of a request's sort, or of the order that $near implies. Empty: there is none.
 absl::StatusOr<std::string> PlanSort(v1::DocumentFormat format, const std::string& sort, std::string_view filter,
                                      const FilterPlan& keys);
+// Whether the matches must be put into the order of `_id`, because the collection is spread by a hash.
+bool LacksNaturalOrder(const OpenCollection& collection, const FilterPlan& keys);
+const std::string& BsonOfIdOrder();
 // For a request without a sort: as OpenCollection::PreferredOrder, if its options allow that.
 std::string PreferredOrder(const OpenCollection& collection, const v1::SearchOptions& search, const FilterPlan& keys);
 

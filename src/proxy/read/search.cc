@@ -5,6 +5,7 @@
 
 #include "proxy/read/find_stream.h"
 #include "proxy/read/plan_collector.h"
+#include "proxy/read/query_plan.h"
 #include "proxy/read/resume_token.h"
 #include "proxy/read/sorted_order.h"
 #include "proxy/route/key_order.h"
@@ -54,6 +55,11 @@ Task<absl::StatusOr<WalkPage>> Search::Next(Room room) {
       page = co_await walk_->Next(room);
     }
     if (!page.ok() || page->is_last) EndWalk();
+    if (page.ok() && page->no_order && query_.needs_order_of_ids && query_.preferred != BsonOfIdOrder()) {
+      query_.preferred = BsonOfIdOrder();
+      lookup = {};
+      continue;
+    }
     if (!page.ok() || page->no_order) co_return page;
     // No index gives the order, so each part would sort all matches again. The shards must give all at once.
     if (page->is_sorted_whole && left_of_walk_ > 0 && place_.token.empty() &&
@@ -213,7 +219,8 @@ absl::Status Search::BeginWalk(const Lookup& lookup, const Room& room) {
     request.set_sort(query_.sort);
     if (query_.order) *request.mutable_order() = *query_.order;
     if (!query_.preferred.empty()) request.mutable_order()->set_fields(query_.preferred);
-    request.set_prefers_order(!query_.preferred.empty());
+    request.set_prefers_order(!query_.preferred.empty() &&
+                              !(query_.needs_order_of_ids && query_.preferred == BsonOfIdOrder()));
     TERRANE_RETURN_IF_ERROR(ResumeSorted(place_.token, context_.collection->id, &request));
     query_.keys.now_ms = request.now_ms();
     walk_ = WalkInSortOrder(context_, SettingsFor(place_), keys.ranges, std::move(request), note_);

@@ -26,6 +26,7 @@ struct Query {
   std::string preferred;                 // without a sort: the order of an index, if the shards have it
   std::optional<v1::SortedOrder> order;  // set: it decides ties too
   bool is_sorted = false;                // false: in key order
+  bool needs_order_of_ids = false;       // that takes the place of the key order, if the shards can give it
   bool is_of_pipeline = false;
   bool follows_keys = true;  // a document whose shard key changes keeps its place
   std::string hint;          // the name of an index

@@ -23,7 +23,8 @@ bool IsMissing(const SortedPart& part) {
 
 std::optional<SortByKey> SortByKeyOf(const OpenCollection& collection, const v1::ShardSortedRequest& request,
                                      const std::vector<KeyRange>& ranges) {
-  if (collection.unsharded || request.sort().empty() || !document::Collation::OfFilter(request.filter()).is_simple())
+  if (collection.unsharded || collection.pattern.is_spread() || request.sort().empty() ||
+      !document::Collation::OfFilter(request.filter()).is_simple())
     return std::nullopt;
   const absl::StatusOr<document::SortOrder> sort = document::SortOrder::Parse(request.sort());
   return sort.ok() ? SortByKey::Of(collection.pattern, *sort, ranges) : std::nullopt;

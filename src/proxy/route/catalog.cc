@@ -33,6 +33,7 @@ absl::StatusOr<std::shared_ptr<const OpenCollection>> OpenRoutes(const routing::
     collection->pattern = *std::move(pattern);
   }
   collection->options = routes.options;
+  if (!routes.may_have_arrays()) collection->pattern.OmitArrays();
   TERRANE_ASSIGN_OR_RETURN(collection->collation,
                            document::Collation::FromBson(routes.options ? routes.options->collation() : ""));
   collection->definitions = routes.indexes;

@@ -51,10 +51,11 @@ struct OpenCollection {
   uint64_t name_revision = 0;  // as in v1::Collection
 
   bool looks_unsharded() const { return unsharded || spread; }
-  // Whether the name means in this map what it meant when the collection was opened.
+  bool keys_may_change() const { return !looks_unsharded() || pattern.is_spread_by_field(); }
+  // Whether the name means in this map what it meant when the collection was opened, and plans for it still hold.
   bool HasItsNameIn(const routing::ChunkMap& map) const {
     const routing::CollectionRoutes* const now = map.FindCollection(id);
-    return now != nullptr && now->name_revision == name_revision;
+    return now != nullptr && now->name_revision == name_revision && !(pattern.omits_arrays() && now->may_have_arrays());
   }
   // False: this proxy cannot make the entries of all.
   bool KnowsGlobalIndexes() const {

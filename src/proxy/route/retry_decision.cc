@@ -32,6 +32,8 @@ NextMove Decide(const absl::Status& status, const std::optional<ErrorDetail>& de
       return NextMove::kRefreshRoute;
     case ErrorDetail::CHUNK_FENCED:
       return NextMove::kHold;
+    case ErrorDetail::NEEDS_ARRAYS:
+      return NextMove::kAllowArrays;
     case ErrorDetail::ROUTE_AHEAD:
     case ErrorDetail::CHUNK_MOVING:
       return NextMove::kPause;
@@ -62,6 +64,7 @@ bool MayBeApplied(const absl::Status& status, const std::optional<ErrorDetail>& 
     case ErrorDetail::WRITE_CONFLICT:
     case ErrorDetail::SNAPSHOT_UNAVAILABLE:
     case ErrorDetail::WRITES_CLOSED:
+    case ErrorDetail::NEEDS_ARRAYS:
       return false;
     default:
       return !rpc::NothingWasSent(status);

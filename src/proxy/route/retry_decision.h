@@ -17,6 +17,7 @@ enum class NextMove {
   kHold,  // the chunk is being switched: wait for a greater token
   // The shard does not know yet what the proxy knows, or the outcome is unknown: send the same again after a pause.
   kPause,
+  kAllowArrays,   // let the metadata service allow arrays in the field of the spread, and send again
   kSendAgain,     // the shard has waited for a lock already, so no pause is needed
   kOtherReplica,  // the replica does not lead, is gone, or is damaged: find the leader
 };

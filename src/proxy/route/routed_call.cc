@@ -146,7 +146,8 @@ void RoutedCall::Attempt() {
   const bool needs_name = scope_.name_revision && !scope_.may_read_frozen;
   const bool may_have_written = write_ && maybe_applied_ && !in_transaction();
   name_revision_ = collection != nullptr ? collection->name_revision : 0;
-  if (needs_name && collection != nullptr && name_revision_ != scope_.name_revision)
+  if (collection != nullptr &&
+      ((needs_name && name_revision_ != scope_.name_revision) || (omits_arrays() && collection->may_have_arrays())))
     return End(CallEnd::kAnswered, may_have_written ? RenamedWithoutAnswer() : NameIsOutdated());
   if (route == nullptr) {
     if (collection == nullptr && map->revision() > Revision(0)) {
@@ -334,6 +335,8 @@ void RoutedCall::Answered(absl::Status status) {
     }
     case NextMove::kHold:
       return Hold(status, detail);
+    case NextMove::kAllowArrays:
+      return AllowArrays();
     case NextMove::kPause:
       if (!waits_for_moves_ && detail->reason() == v1::ErrorDetail::CHUNK_MOVING)
         return End(CallEnd::kAnswered, status);
@@ -480,6 +483,17 @@ void RoutedCall::Refresh() {
   environment_->refresher->Refresh(deadline_, [self = shared_from_this()](const absl::Status& status) {
     if (!status.ok()) self->last_error_ = Annotate(self->last_error_, "the metadata service does not answer");
     self->Pause();
+  });
+}
+
+void RoutedCall::AllowArrays() {
+  brings_array_ = true;
+  const auto map = environment_->table->Get();
+  const routing::CollectionRoutes* const collection = map->FindCollection(scope_.collection);
+  if (collection == nullptr || !environment_->allow_arrays) return Refresh();
+  environment_->allow_arrays(collection->name, [self = shared_from_this()](const absl::Status& status) {
+    if (!status.ok()) self->last_error_ = Annotate(self->last_error_, MessageOf(status));
+    self->Refresh();
   });
 }
 

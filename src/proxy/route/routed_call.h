@@ -85,6 +85,8 @@ struct CallEnvironment {
   std::string region;                          // of this proxy; empty: unknown
   DistanceOf distance_of = nullptr;            // null: all replicas are equally near
   std::chrono::milliseconds default_deadline{10'000};
+  // Sets v1::CollectionOptions::ARRAYS_ALLOWED for the collection with this name, and then calls back. Never blocks.
+  std::function<void(const std::string&, std::function<void(absl::Status)>)> allow_arrays = nullptr;
 };
 
 // The request that a call belongs to.
@@ -101,6 +103,8 @@ struct CallScope {
   // NameIsOutdated(), unless it `may_read_frozen`. nullopt: the call follows the collection under any name.
   std::optional<uint64_t> name_revision{};
   std::shared_ptr<Moment> moment{};  // null: the shard reads its present
+  // As in v1::Route. If that no longer holds, the call ends as after a change of the name.
+  bool omits_arrays = false;
 };
 
 enum class CallEnd {
@@ -176,6 +180,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   uint64_t request_id() const { return request_id_; }
   bool frozen() const { return frozen_; }
   uint64_t name_revision() const { return name_revision_; }
+  bool omits_arrays() const { return scope_.omits_arrays && !scope_.may_read_frozen && !brings_array_; }
   bool has_older_shards() const { return has_older_shards_; }
   const Moment::Stamp& stamp() const { return stamp_; }
   bool in_transaction() const { return evaluated_ != nullptr; }
@@ -215,6 +220,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   HoldQueue::Request HeldRequest();
   void Resume(const absl::Status& status);
   void Refresh();
+  void AllowArrays();
   void Pause();
   void End(CallEnd end, absl::Status status);
 
@@ -240,6 +246,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   frames::WriteWatch* watch_ = nullptr;       // of the caller, for a write
   MonotonicTime began_{};                     // set if there is a watch
   bool maybe_applied_ = false;
+  bool brings_array_ = false;  // a shard has refused it for that, so no document had one when the call began
   bool by_name_ = false;
   bool waits_for_moves_ = true;
   bool frozen_ = false;            // route_ is one of a frozen collection
@@ -364,6 +371,7 @@ class ShardCall final : public RoutedCall {
     if (frozen()) request.mutable_route()->set_frozen(true);
     request.mutable_route()->set_writer(scope().writer);
     request.mutable_route()->set_name_revision(name_revision());
+    request.mutable_route()->set_omits_arrays(omits_arrays());
     if (const auto& caller = caller_settings()) {
       if (caller->waivers.validator) request.mutable_route()->set_skips_validator(true);
       request.mutable_route()->set_allows_missing_key(caller->waivers.shard_key);

@@ -3,7 +3,20 @@
 #include <memory>
 #include <string_view>
 
+#include "terrane/v1/cluster.pb.h"
+
 namespace terrane::proxy {
+namespace {
+
+void AllowArrays(const AdminHook& administer, const std::string& collection, std::function<void(absl::Status)> then) {
+  const auto call = std::make_shared<std::pair<v1::ConfigureCollectionRequest, v1::ConfigureCollectionResponse>>();
+  call->first.set_name(collection);
+  call->first.set_allows_arrays(true);
+  administer(call->first, &call->second,
+             [call, then = std::move(then)](absl::Status status) { then(std::move(status)); });
+}
+
+}  // namespace
 
 ProxyHost::ProxyHost(Options options)
     : options_(std::move(options)),
@@ -37,6 +50,7 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .region = options_.region,
             .distance_of = options_.distance_of,
             .default_deadline = options_.default_deadline};
+  if (options_.administer) calls_.allow_arrays = std::bind_front(&AllowArrays, options_.administer);
   statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
                  &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
                  options_.hybrid,   &match_queues_};

@@ -128,9 +128,12 @@ absl::Status EvaluatedCall::AddChanges() {
       changes.PassOnRetries(collection_, change);
       const routing::ChunkRoute* const from = map->Find(collection_, change.shard_key());
       const routing::ChunkRoute* const to = map->Find(collection_, change.moved().shard_key());
+      const routing::CollectionRoutes* const routes = map->FindCollection(collection_);
+      const bool is_one_write =
+          (routes != nullptr && routes->spread) || (from != nullptr && to != nullptr && from->shard == to->shard);
       // The shard may hear of the level before the proxy.
       if (map->feature_level() >= kVersion03Level || change.step().part_of() != v1::ChangeNote::NOTHING)
-        changes.NoteKeyChange(collection_, from != nullptr && to != nullptr && from->shard == to->shard, &change);
+        changes.NoteKeyChange(collection_, is_one_write, &change);
       moved_ = std::move(*change.mutable_moved());
     }
     changes.Put(collection_, &change);

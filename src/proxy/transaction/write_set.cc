@@ -88,11 +88,26 @@ bool WriteSet::SetOrder(CollectionId collection, uint64_t batch, uint32_t time_s
   return std::ranges::count_if(documents_, is_of_collection) == std::ssize(writes);
 }
 
-void WriteSet::AddRetry(CollectionId collection, const std::string& record, bool is_first) {
+void WriteSet::AddRetry(CollectionId collection, const v1::RetryRecord& record, bool is_first, bool of_many) {
+  const std::string bytes = record.SerializeAsString();
   for (const auto& [key, document] : documents_) {
-    if (std::get<0>(key) == collection) retries_[key].insert(record);
+    if (std::get<0>(key) != collection) continue;
+    if (!of_many) retries_[key].insert(bytes);
+    if (of_many && !first_keys_.contains(key)) AddRetryOfMatch(key, record);
   }
-  if (is_first) first_retry_ = record;
+  if (is_first) first_retries_.insert(bytes);
+}
+
+bool WriteSet::AddRetryOfMatch(const Key& key, const v1::RetryRecord& record) {
+  if (!documents_.contains(key)) return false;
+  retries_[key].insert(*first_retries_.insert(record.SerializeAsString()).first);
+  if (const auto moved = last_keys_.find(key); moved != last_keys_.end()) {
+    // A later page of the statement then neither changes the document again nor counts it.
+    v1::RetryRecord carried = record;
+    carried.set_carried(true);
+    retries_[{std::get<0>(key), moved->second, std::get<2>(key)}].insert(carried.SerializeAsString());
+  }
+  return true;
 }
 
 bool WriteSet::AddUnseen(Key key, std::string document) {
@@ -131,7 +146,7 @@ void WriteSet::PassOnRetries(CollectionId collection, const v1::EvaluatedChange&
   for (const std::string& record : change.retries()) other_bytes_ += records.insert(record).second ? record.size() : 0;
 }
 
-void WriteSet::NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change) {
+void WriteSet::NoteKeyChange(CollectionId collection, bool is_one_write, v1::EvaluatedChange* change) {
   const std::string& to = change->moved().shard_key();
   const auto earlier = first_keys_.extract({collection, change->shard_key(), change->id()});
   const std::string first = earlier ? earlier.mapped() : change->shard_key();
@@ -144,7 +159,7 @@ void WriteSet::NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::E
   if (!change->has_step()) return;
   v1::WriteStep update = std::exchange(*change->mutable_step(), {});
   change->mutable_step()->set_kind(update.kind());
-  if (!stays_in_shard || update.part_of() == v1::ChangeNote::NOTHING) return;
+  if (!is_one_write || update.part_of() == v1::ChangeNote::NOTHING) return;
   change->mutable_step()->set_part_of(update.part_of());
   update.clear_kind();
   begun_update_ = std::move(update);

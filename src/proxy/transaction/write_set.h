@@ -73,10 +73,13 @@ class WriteSet {
   // For a change of the shard key. The commit will store the document's retry records under the new key too.
   void PassOnRetries(CollectionId collection, const v1::EvaluatedChange& change);
   // For the same, from feature level 21 on, before Put. The commit will tell the shard where the document has gone. With
-  // `stays_in_shard`, change streams can show the delete and the insert as one write.
-  void NoteKeyChange(CollectionId collection, bool stays_in_shard, v1::EvaluatedChange* change);
+  // `is_one_write`, change streams can show the delete and the insert as one write.
+  void NoteKeyChange(CollectionId collection, bool is_one_write, v1::EvaluatedChange* change);
   // The commit will store this retry record with each changed document of the collection. `is_first`: it fails if one has it.
-  void AddRetry(CollectionId collection, const std::string& record, bool is_first);
+  // `of_many`: as in v1::WriteStatement.
+  void AddRetry(CollectionId collection, const v1::RetryRecord& record, bool is_first, bool of_many = false);
+  // The same for one document of a change of all matches, by the key that it had before. False: the set has not changed it.
+  bool AddRetryOfMatch(const Key& key, const v1::RetryRecord& record);
   // The shards of those documents will ask for these tickets.
   void SetTickets(v1::WriteTickets tickets) { tickets_ = std::move(tickets); }
   // As in ShardCommitRequest.
@@ -167,6 +170,8 @@ class WriteSet {
   static void Describe(const Key& key, const Version& version, v1::Change* change);
   // Call it before the document gets its new version.
   void AddWrite(v1::EvaluatedChange* change, Document* document);
+  // As v1::Change::half_of_move.
+  v1::ChangeNote::Kind HalfOfMove(const Key& key) const;
   void AddToCommit(const Entry& entry, v1::WriteEntry* part) const;
 
   std::map<Key, Document, KeyOrder> documents_;
@@ -180,7 +185,7 @@ class WriteSet {
   std::map<CollectionId, uint64_t> with_entries_;  // the same
   std::map<CollectionId, uint64_t> names_;         // the same
   std::pair<CollectionId, uint64_t> writer_;
-  std::string first_retry_;
+  std::set<std::string> first_retries_;
   std::multiset<Step> pinned_;
   std::optional<v1::WriteAuthor> author_;
   Step step_ = 0;

@@ -79,6 +79,25 @@ void WriteSet::AddTo(const routing::ChunkMap& map, const Piece& piece,
   }
 }
 
+v1::ChangeNote::Kind WriteSet::HalfOfMove(const Key& key) const {
+  const auto& [collection, shard_key, id] = key;
+  const auto to = last_keys_.find(key);
+  const auto from = first_keys_.find(key);
+  if (to == last_keys_.end() && from == first_keys_.end()) return v1::ChangeNote::NOTHING;
+  const bool has_left = to != last_keys_.end();
+  const auto first = documents_.find(KeyView(collection, has_left ? shard_key : from->second, id));
+  const auto last = documents_.find(KeyView(collection, has_left ? to->second : shard_key, id));
+  if (first == documents_.end() || last == documents_.end() || last->second.versions.back().document.empty() ||
+      !first->second.versions.back().document.empty())
+    return v1::ChangeNote::NOTHING;
+  const std::vector<v1::WriteStep>& before = first->second.writes;
+  if (!before.empty() && before[0].kind() == v1::ChangeNote::INSERT) return v1::ChangeNote::NOTHING;
+  if (has_left) return v1::ChangeNote::DELETE;
+  const bool is_one_write =
+      before.size() == 1 && last->second.writes.size() == 1 && last->second.writes[0].place() == before[0].place() + 1;
+  return is_one_write ? v1::ChangeNote::UPDATE : v1::ChangeNote::REPLACE;
+}
+
 void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
   const auto& [key, document] = entry;
   const Version& version = document.versions.back();
@@ -86,6 +105,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
   Describe(key, version, &last);
   last.set_replaced(replaced_);
   if (const auto moved = last_keys_.find(key); moved != last_keys_.end()) last.set_moved_to(moved->second);
+  last.set_half_of_move(HalfOfMove(key));
   last.set_added(document.is_unseen);
   last.set_new_id(document.has_new_id && !last.deleted());
   if (batch_ == 0) {
@@ -108,7 +128,7 @@ void WriteSet::AddToCommit(const Entry& entry, v1::WriteEntry* part) const {
     change.set_shard_key(std::get<1>(key));
     change.set_id(std::get<2>(key));
     change.set_retry(record);
-    change.set_added(record == first_retry_);
+    change.set_added(first_retries_.contains(record));
     if (change.added() && tickets_) *part->mutable_tickets() = *tickets_;
   }
 }

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <atomic>
 #include <map>
+#include <ranges>
+#include <set>
 #include <utility>
 
 #include "net/rpc/part_status.h"
@@ -52,29 +54,48 @@ class Sweep {
       TERRANE_CO_RETURN_IF_ERROR(Collect(&alone, progress));
     }
     std::map<ShardName, Walk> walks = Divide(std::exchange(progress->left, {}));
-    std::vector<Task<bool>> running;
-    for (auto& [shard, walk] : walks) {
-      // The requests of a transaction take turns anyway, and its first error is the one to report.
-      if (context_.in_transaction()) {
-        co_await WalkOn(&walk, /*one_page=*/false);
-      } else {
-        running.push_back(WalkOn(&walk, /*one_page=*/false));
+    do {
+      std::vector<Task<bool>> running;
+      for (auto& [shard, walk] : walks) {
+        // The requests of a transaction take turns anyway, and its first error is the one to report.
+        if (context_.in_transaction()) {
+          co_await WalkOn(&walk, /*one_page=*/false);
+        } else {
+          running.push_back(WalkOn(&walk, /*one_page=*/false));
+        }
       }
-    }
-    for (const Task<bool>& one : running) co_await one;
+      for (const Task<bool>& one : running) co_await one;
+    } while (ForgetRefusalsForArrays(&walks));
     absl::Status status;
     for (auto& [shard, walk] : walks) status.Update(Collect(&walk, progress));
     co_return co_await End(std::move(status), progress);
   }
 
   bool has_begun() const { return has_begun_; }
+  // Whether a later page may have a document whose key the statement has changed, and no retry record shows that.
+  bool may_meet_again() const { return context_.in_transaction() && context_.collection->pattern.is_spread_by_field(); }
 
  private:
   struct Walk {
     std::deque<WalkPiece> left;  // in key order
     v1::RetryRecord counts;
     absl::Status status;
+    bool omits_arrays = false;  // its last page has told the shard that the plan expects none
   };
+
+  // A shard that accepts a first page proves that the collection had no array when the statement began. So the plan
+  // holds, also if another shard has heard of an array meanwhile. Returns whether the walks can go on.
+  bool ForgetRefusalsForArrays(std::map<ShardName, Walk>* walks) {
+    const auto may_go_on = [](const Walk& walk) {
+      return walk.status.ok() || (walk.omits_arrays && IsCollectionReplaced(walk.status));
+    };
+    if (!has_begun_ || !has_failed_ || context_.in_transaction() ||
+        !std::ranges::all_of(std::views::values(*walks), may_go_on))
+      return false;
+    for (Walk& walk : std::views::values(*walks)) walk.status = absl::OkStatus();
+    has_failed_ = false;
+    return true;
+  }
 
   Task<> End(absl::Status status, StatementProgress* progress) const {
     // The statement must not begin again in the collection that has the name now.
@@ -111,9 +132,11 @@ class Sweep {
   // Returns whether it has got to its end.
   Task<bool> WalkOn(Walk* walk, bool one_page) {
     size_t most = kMostRangesOfWrite;
-    while (!walk->left.empty() && !has_failed_ && !(has_begun_ && context_.clock().Now() >= answer_by_)) {
+    while (!walk->left.empty() && !has_failed_ &&
+           !(has_begun_ && met_ids_.empty() && context_.clock().Now() >= answer_by_)) {
       ShardWrite page(context_);
       FillPage(walk->left, most, &page);
+      walk->omits_arrays = page.scope.omits_arrays;
       const absl::StatusOr<bool> was_sent = co_await page.Send();
       if (was_sent.ok() && !*was_sent) {
         walk->left = FitToChunks(*context_.Map(), context_.collection->id, std::move(walk->left));
@@ -133,7 +156,14 @@ class Sweep {
   }
 
   // Changes the matches of a page that take values of global indexes or have got other shard keys, and adds their counts.
-  Task<> ChangeLeftOut(v1::WriteResult* result) const {
+  Task<> ChangeLeftOut(v1::WriteResult* result) {
+    for (v1::RangeProgress& range : *result->mutable_ranges()) {
+      if (!range.deferred().empty()) has_begun_ = true;
+      if (!may_meet_again()) continue;
+      auto& deferred = *range.mutable_deferred();
+      const auto is_met = [this](const v1::DocumentId& one) { return !met_ids_.insert(one.id()).second; };
+      deferred.erase(std::remove_if(deferred.begin(), deferred.end(), is_met), deferred.end());
+    }
     ListedChanges changes(&context_, &statement_, &write_.plan.ranges);
     changes.AddLeftOut(*result);
     co_return co_await changes.Run(result->mutable_counts());
@@ -151,6 +181,8 @@ class Sweep {
   void FillPage(const std::deque<WalkPiece>& pieces, size_t most, ShardWrite* page) const {
     const WalkPiece& first = pieces.front();
     page->request.set_durable(v1::MAJORITY);
+    // When the statement began, no match lay in the range of arrays. It may put some there itself.
+    if (has_begun_ || write_.plan.ranges.front().min.empty()) page->scope.omits_arrays = false;
     v1::WriteStatement& statement = *page->request.add_statements() = statement_;
     routing::ToProto(first.range, statement.mutable_range());
     statement.mutable_progress()->set_resume(first.resume);
@@ -188,6 +220,7 @@ class Sweep {
   const Write& write_;
   v1::WriteStatement statement_;  // as the pages have it
   const MonotonicTime answer_by_;
+  std::set<std::string> met_ids_;  // only if may_meet_again(); such walks take turns
   std::atomic<bool> has_begun_ = false;
   std::atomic<bool> has_failed_ = false;
 };

@@ -26,11 +26,12 @@ struct BestMatch {
   FirstMatch first ABSL_GUARDED_BY(mutex);
 };
 
-bool Precedes(const FirstMatch& a, const FirstMatch& b) {
+bool Precedes(const FirstMatch& a, const FirstMatch& b, bool ties_by_id) {
   if (!a.has_first() || !b.has_first()) return a.has_first();
   if (a.changed() || b.changed()) return a.changed();
   // An index that is being built or dropped may give its order only on some shards.
   if (a.order() != b.order()) return a.order() > b.order();
+  if (ties_by_id) return std::tie(a.sort_key(), a.first().id()) < std::tie(b.sort_key(), b.first().id());
   return std::tie(a.sort_key(), a.first().shard_key(), a.first().id()) <
          std::tie(b.sort_key(), b.first().shard_key(), b.first().id());
 }
@@ -49,7 +50,7 @@ Task<absl::StatusOr<FirstMatch>> FindFirst(const WriteContext& context, v1::Shar
   const auto take = [&](FirstMatch& page) {
     const MutexLock lock(best.mutex);
     if (attempt != nullptr) attempt->Note(page.attempt(), context.clock().Now());
-    if (Precedes(page, best.first)) best.first.Swap(&page);
+    if (Precedes(page, best.first, context.collection->pattern.is_spread())) best.first.Swap(&page);
   };
   const auto is_known = [&](const WalkPage& page) {
     const MutexLock lock(best.mutex);
@@ -113,10 +114,10 @@ v1::ShardFindFirstRequest SearchForRecord(const WriteContext& context, int64_t n
   Write search;
   v1::WriteStatement& nothing = search.statement;
   nothing.set_number(number);
-  nothing.set_filter(
-      Builder()
-          .Append(context.collection->pattern.paths().front(), Builder().Append("$in", document::ArrayBuilder()))
-          .Finish());
+  nothing.set_filter(Builder()
+                         .Append(context.collection->pattern.visible_paths().front(),
+                                 Builder().Append("$in", document::ArrayBuilder()))
+                         .Finish());
   nothing.set_sort(Builder().Append("_id", 1).Finish());
   return SearchOfWrite(context, search);
 }

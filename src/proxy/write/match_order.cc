@@ -27,7 +27,7 @@ bool MayTakeUniqueValues(const OpenCollection& collection, const v1::WriteStatem
   const auto update = routing::UpdateOf(statement, document::Collation());
   const auto top = [](std::string_view path) { return path.substr(0, path.find('.')); };
   for (const v1::Index& index : *collection.definitions) {
-    if (!index.unique()) continue;
+    if (!index.unique() || index.name() == "_id_") continue;
     if (!update.ok() || update->may_change_every_path()) return true;
     for (const document::Field& field : document::Fields(index.key())) {
       if (std::ranges::any_of(update->paths(), [&](std::string_view path) { return top(path) == top(field.name); }))
@@ -70,9 +70,10 @@ struct MatchList {
 using Listed = absl::StatusOr<std::optional<std::vector<v1::ListedMatch>>>;
 
 // The shards give the matches in key order. So no document is missed whose indexed fields another write changes meanwhile.
-Task<Listed> ListMatches(const WriteContext& context, const Write& write, std::shared_ptr<Moment> moment) {
+Task<Listed> ListMatches(const WriteContext& context, const Write& write, bool by_ids, std::shared_ptr<Moment> moment) {
   const size_t most = MostToList(context, write);
   v1::ShardFindFirstRequest request = SearchOfWrite(context, write);
+  if (by_ids) request.set_order(BsonOfIdOrder());
   request.set_most_listed(static_cast<int64_t>(most + 1));
   request.mutable_search()->clear_began();
   MatchList list;
@@ -87,8 +88,10 @@ Task<Listed> ListMatches(const WriteContext& context, const Write& write, std::s
   // If the filter fails for a document, the write changes those before it.
   if (list.is_in_vain || absl::IsInvalidArgument(status)) co_return std::nullopt;
   TERRANE_CO_RETURN_IF_ERROR(status);
-  std::ranges::sort(list.matches, {},
-                    [](const v1::ListedMatch& one) { return std::tie(one.sort_key(), one.shard_key(), one.id()); });
+  const bool ties_by_id = context.collection->pattern.is_spread();
+  std::ranges::sort(list.matches, {}, [ties_by_id](const v1::ListedMatch& one) {
+    return std::tie(one.sort_key(), ties_by_id ? one.id() : one.shard_key(), one.id());
+  });
   for (v1::ListedMatch& match : list.matches) match.clear_sort_key();
   co_return std::move(list.matches);
 }
@@ -98,21 +101,25 @@ Task<Listed> ListMatches(const WriteContext& context, const Write& write, std::s
 uint64_t SearchBegan(const WriteContext& context, WallTime began) {
   // The clocks of the shards may be behind. An earlier time only lets the write look at more documents.
   constexpr std::chrono::milliseconds kMargin{250};
-  const bool follows = began != WallTime() && !context.in_transaction() && !context.collection->looks_unsharded() &&
+  const bool follows = began != WallTime() && !context.in_transaction() && context.collection->keys_may_change() &&
                        context.Map()->feature_level() >= kVersion03Level;
   return follows ? HybridSpan(began - kMargin) : 0;
 }
 
 Task<Listed> ListInOrderOfRead(const WriteContext& context, const Write& write, WallTime began) {
   const v1::SearchOptions& search = write.statement.search();
-  if (!search.in_index_order() || write.plan.id || write.plan.ranges.empty() ||
-      context.Map()->feature_level() < kVersion03Level)
+  if (write.plan.id || write.plan.ranges.empty() || context.Map()->feature_level() < kVersion03Level)
     co_return std::nullopt;
-  if (!HintsOrder(search) && PreferredOrder(*context.collection, search, write.plan).empty()) co_return std::nullopt;
+  const bool by_index = search.in_index_order() &&
+                        (HintsOrder(search) || !PreferredOrder(*context.collection, search, write.plan).empty());
+  // As before a spread by a hash, a document can take the unique value that one with a smaller `_id` has freed.
+  const bool by_ids = !by_index && LacksNaturalOrder(*context.collection, write.plan) &&
+                      MayTakeUniqueValues(*context.collection, write.statement);
+  if (!by_index && !by_ids) co_return std::nullopt;
   // Without a moment, a document whose key changes could leave one shard before it is asked, and reach another one afterwards.
   const std::shared_ptr<Moment> moment = SearchBegan(context, began) != 0 ? MomentFor(context, {}) : nullptr;
   while (true) {
-    Listed listed = co_await ListMatches(context, write, moment);
+    Listed listed = co_await ListMatches(context, write, by_ids, moment);
     if (!IsMomentPassed(listed.status())) co_return listed;
     co_await Callback<bool>([&](auto then) { moment->Advance(then); });
   }

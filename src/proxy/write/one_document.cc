@@ -30,19 +30,25 @@ void OutwaitLocks(WriteContext* context) {
   context->patient = context->patient || (context->caller != nullptr && !context->caller->deadline());
 }
 
+// A shard key with this name in each field.
+std::string KeyOfName(const document::ShardKeyPattern& pattern, std::string_view name) {
+  std::string key;
+  for (size_t i = 0; i < pattern.paths().size(); ++i) key += pattern.EncodeField(i, document::Value::Binary(name));
+  return key;
+}
+
 // It must follow from the request alone, because two attempts may choose different documents. So it is what the statement
 // names, or else what no document has. With a hashed key, the outcomes spread over all shards.
 v1::RecoveryToken PlaceOfOutcome(const WriteContext& context, const OpenCollection& collection,
                                  const v1::WriteStatement& statement) {
-  const auto name = document::Value::Binary(StrCat(context.session, statement.number()));
+  const std::string name = StrCat(context.session, statement.number());
   v1::RecoveryToken token;
   *token.mutable_transaction() = context.RetryOf(statement);
   token.set_collection_id(collection.id.value());
   v1::DocumentId& primary = *token.mutable_primary();
-  primary.set_id(statement.id().empty() ? document::EncodeId(name) : statement.id());
-  primary.set_shard_key(statement.shard_key());
-  for (size_t i = 0; !routing::NamesShardKey(statement) && i < collection.pattern.paths().size(); ++i)
-    primary.mutable_shard_key()->append(collection.pattern.EncodeField(i, name));
+  primary.set_id(statement.id().empty() ? document::EncodeId(document::Value::Binary(name)) : statement.id());
+  primary.set_shard_key(statement.shard_key() +
+                        (routing::NamesShardKey(statement) ? "" : KeyOfName(collection.pattern, name)));
   return token;
 }
 
@@ -69,15 +75,13 @@ void StandForWrite(const WriteContext& context, const Write& write, v1::RetryRec
   record.set_inserted(write.inserts() || !record.upserted_id().empty() ? 1 : 0);
   record.set_expires_ms((context.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count());
   attempt.WithChanges([&](WriteSet& changes) {
-    changes.AddRetry(collection.id, record.SerializeAsString(),
-                     /*is_first=*/context.Map()->feature_level() >= kVersion02Level);
+    changes.AddRetry(collection.id, record, /*is_first=*/context.Map()->feature_level() >= kVersion02Level,
+                     statement.of_many());
     if (statement.kind() == v1::WriteStatement::REPLACE) changes.MarkAsReplaced();
     if (record.upserted_id().empty() || !NeedsGuard(collection, write)) return;
     const std::string name = NameOfValue(statement.filter());
     changes.AddGuard({collection.id,
-                      routing::NamesShardKey(statement)
-                          ? statement.shard_key()
-                          : collection.pattern.EncodeField(0, document::Value::Binary(name)),
+                      routing::NamesShardKey(statement) ? statement.shard_key() : KeyOfName(collection.pattern, name),
                       IdOfNoDocument(name)});
   });
 }
@@ -375,9 +379,10 @@ Task<Counts> RepeatOrChange(const WriteContext& context, Write write) {
 bool NeedsTransaction(const WriteContext& context, const Write& write, const absl::Status& refusal) {
   if (refusal.ok() || context.caller == nullptr || context.in_transaction()) return false;
   if (rpc::AsksForTransaction(refusal)) return true;
-  if (context.writer != 0 || write.statement.of_many()) return false;
+  if (rpc::ReasonOf(refusal) != v1::ErrorDetail::SHARD_KEY_CHANGED || write.statement.of_many()) return false;
   const OpenCollection& collection = *context.collection;
-  return rpc::ReasonOf(refusal) == v1::ErrorDetail::SHARD_KEY_CHANGED &&
+  if (collection.pattern.is_spread_by_field()) return true;
+  return context.writer == 0 &&
          (routing::NamesShardKey(write.statement) || (!collection.unsharded && !collection.needs_key));
 }
 

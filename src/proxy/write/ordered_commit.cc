@@ -126,19 +126,24 @@ bool OrderedCommit::AddEntries(std::span<const WantedEntry> wanted) {
   return collection.KnowsGlobalIndexes() && AddAbsentEntries(wanted, &attempt());
 }
 
-void OrderedCommit::Add(const Write& write, v1::RetryRecord counts, bool is_unseen, bool is_named) {
+v1::RetryRecord OrderedCommit::RecordOf(const Write& write, v1::RetryRecord counts) const {
   const v1::WriteStatement& statement = write.statement;
-  const uint32_t level = context_.Map()->feature_level();
-  const std::vector<std::string>& key_paths = context_.collection->pattern.paths();
-  const bool checks_id = is_unseen && !context_.caller->waivers().equal_ids &&
-                         (key_paths.size() > 1 || key_paths[0] != "_id") && level >= kVersion02Level;
   *counts.mutable_id() = context_.RetryOf(statement);
   if (write.inserts()) counts.set_inserted(1);
   counts.set_checksum(statement.checksum());
   counts.set_follows(statement.follows());
-  counts.set_of_one(!statement.of_many() && level >= kVersion03Level);
+  counts.set_of_one(!statement.of_many() && context_.Map()->feature_level() >= kVersion03Level);
+  return counts;
+}
+
+void OrderedCommit::Add(const Write& write, v1::RetryRecord counts, bool is_unseen, bool is_named) {
+  const v1::WriteStatement& statement = write.statement;
+  const uint32_t level = context_.Map()->feature_level();
+  const std::span<const std::string> key_paths = context_.collection->pattern.visible_paths();
+  const bool checks_id = is_unseen && !context_.caller->waivers().equal_ids &&
+                         (key_paths.size() > 1 || key_paths[0] != "_id") && level >= kVersion02Level;
   ordered_.push_back({statement.shard_key(), statement.id(), is_unseen ? statement.update() : std::string_view(),
-                      counts.SerializeAsString(), checks_id, is_named});
+                      RecordOf(write, std::move(counts)).SerializeAsString(), checks_id, is_named});
 }
 
 void OrderedCommit::GiveUp() {
@@ -164,6 +169,25 @@ Task<absl::StatusOr<bool>> OrderedCommit::Commit() {
     own_.GiveUp(Aborted("two statements have the same document"));
     co_return false;
   }
+  co_return co_await SendCommit();
+}
+
+Task<absl::StatusOr<bool>> OrderedCommit::CommitMatches(std::span<Write* const> writes,
+                                                        std::span<const v1::RetryRecord> counts) {
+  own_.MoveOutcome(writes[0]->statement.shard_key(), writes[0]->statement.id());
+  const int64_t expires_ms = (context_.HybridPresent() + rpc::kRetryIdProtects * 3 / 2).count();
+  for (size_t i = 0; i < writes.size(); ++i) {
+    v1::RetryRecord record = RecordOf(*writes[i], counts[i]);
+    record.set_expires_ms(expires_ms);
+    const WriteSet::Key key{context_.collection->id, writes[i]->statement.shard_key(), writes[i]->statement.id()};
+    if (attempt().WithChanges([&](WriteSet& changes) { return changes.AddRetryOfMatch(key, record); })) continue;
+    GiveUp();
+    co_return false;
+  }
+  co_return co_await SendCommit();
+}
+
+Task<absl::StatusOr<bool>> OrderedCommit::SendCommit() {
   Counts outcome = co_await own_.Commit(v1::RetryRecord());
   if (own_.is_in_doubt()) {
     outcome = co_await own_.Settle(own_.place());
@@ -196,7 +220,8 @@ size_t CountWritesToCommit(const WriteContext& context, std::span<Write* const> 
     bytes += statement.update().size() + statement.shard_key().size() + statement.id().size();
     if (bytes > kCommittedBytes || !MayJoin(context, *lane[0], *lane[count], takes_values)) break;
     // A commit has one event for a document.
-    if (!inserts && !changed.emplace(statement.shard_key(), statement.id()).second) break;
+    const std::string_view key = collection.pattern.is_spread() ? std::string_view() : statement.shard_key();
+    if (!inserts && !changed.emplace(key, statement.id()).second) break;
     if (route != nullptr && route->range.Contains(statement.shard_key())) continue;
     route = map->Find(context.collection->id, statement.shard_key());
     if (route == nullptr) break;
@@ -226,9 +251,12 @@ Task<absl::StatusOr<AllCounts>> CommitInOrder(const WriteContext& context, std::
     commit.GiveUp();
     co_return AllCounts();
   }
-  for (size_t i = 0; i < writes.size(); ++i)
+  const bool changes_keys = writes[0]->statement.of_many() && context.collection->pattern.is_spread_by_field() &&
+                            MayChangeKey(*context.collection, *writes[0]);
+  for (size_t i = 0; i < writes.size() && !changes_keys; ++i)
     commit.Add(*writes[i], counts[i], are_unseen, /*is_named=*/!writes[i]->statement.of_many());
-  TERRANE_CO_ASSIGN_OR_RETURN(const bool has_passed, co_await commit.Commit());
+  const Task<absl::StatusOr<bool>> sending = changes_keys ? commit.CommitMatches(writes, counts) : commit.Commit();
+  TERRANE_CO_ASSIGN_OR_RETURN(const bool has_passed, co_await sending);
   co_return has_passed ? std::move(counts) : AllCounts();
 }
 

@@ -72,8 +72,13 @@ class OrderedCommit {
   void GiveUp();
   // Returns whether the statements have taken effect, or an error if that is unknown.
   Task<absl::StatusOr<bool>> Commit();
+  // In the place of Add and Commit, for the matches of one statement that may have changed their shard keys.
+  Task<absl::StatusOr<bool>> CommitMatches(std::span<Write* const> writes, std::span<const v1::RetryRecord> counts);
 
  private:
+  v1::RetryRecord RecordOf(const Write& write, v1::RetryRecord counts) const;
+  Task<absl::StatusOr<bool>> SendCommit();
+
   const WriteContext& context_;
   OwnTransaction own_;
   std::vector<WriteSet::OrderedWrite> ordered_;

@@ -16,7 +16,8 @@ namespace {
 bool IsRenamedWithoutAnswer(const absl::Status& status, const CallScope& scope, const routing::ChunkMap& map) {
   if (rpc::ReasonOf(status) != v1::ErrorDetail::OUTCOME_UNKNOWN || !scope.name_revision) return false;
   const routing::CollectionRoutes* const now = map.FindCollection(scope.collection);
-  return now != nullptr && now->name_revision != scope.name_revision;
+  return now != nullptr &&
+         (now->name_revision != scope.name_revision || (scope.omits_arrays && now->may_have_arrays()));
 }
 
 }  // namespace
@@ -49,6 +50,10 @@ bool FitsFirstRoute(const v1::ShardWriteRequest& request, const routing::ChunkRo
 
 Task<absl::StatusOr<bool>> ShardWrite::Send() {
   if (calls->table->Get()->feature_level() < kVersion02Level) co_return co_await SendToOlderShard(this);
+  const auto needs_no_plan = [](const v1::WriteStatement& statement) {
+    return statement.kind() == v1::WriteStatement::INSERT || statement.of_many() || !statement.listed().empty();
+  };
+  if (scope.omits_arrays && std::ranges::all_of(request.statements(), needs_no_plan)) scope.omits_arrays = false;
   const auto call = std::make_shared<ShardCall<v1::ShardWriteRequest, v1::ShardWriteResponse>>(
       calls, scope, routing::FirstKeyOf(request.statements(0)), /*write=*/true, kWrite);
   call->request.Swap(&request);

@@ -16,7 +16,7 @@ absl::StatusOr<Upserted> MakeUpserted(const WriteContext& context, const v1::Wri
   TERRANE_ASSIGN_OR_RETURN(const document::Filter filter,
                            document::Filter::Parse(statement.filter().empty() ? all : statement.filter()));
   TERRANE_ASSIGN_OR_RETURN(const document::Update update, routing::UpdateOf(statement, collation));
-  const std::vector<std::string>& key_paths = context.collection->pattern.paths();
+  const std::span<const std::string> key_paths = context.collection->pattern.visible_paths();
   Upserted upserted;
   upserted.needs_timestamps = update.is_replacement() && context.caller->waivers().empty_timestamps &&
                               document::HasEmptyTimestamps(statement.update(), key_paths);

@@ -184,7 +184,7 @@ absl::Status PlanWrite(const Planning& planning, const ListedStatement& listed, 
   write->value = ValueInFilter(planning.collection, write->plan, *listed.search);
   write->AimAtFirstMatch();
   statement.set_may_be_retry(planning.has_retry_id && planning.feature_level >= kVersion03Level &&
-                             !write->plan.full_key() && !planning.collection.looks_unsharded());
+                             !write->plan.full_key() && planning.collection.keys_may_change());
   return absl::OkStatus();
 }
 

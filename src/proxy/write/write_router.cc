@@ -83,7 +83,8 @@ bool MayChangeKey(const OpenCollection& collection, const Write& write) {
   if (statement.filter().empty())
     return !replaces || collection.KeyOf(statement.update()).value_or("") != write.plan.shard_key;
   const auto filter = document::Filter::Parse(statement.filter(), /*now_ms=*/1);
-  const auto changed = filter.ok() ? update->ApplyAsUpsert(*filter, /*wall_ms=*/0, pattern.paths()) : filter.status();
+  const auto changed =
+      filter.ok() ? update->ApplyAsUpsert(*filter, /*wall_ms=*/0, pattern.visible_paths()) : filter.status();
   return !changed.ok() || collection.KeyOf(*changed).value_or("") != write.plan.shard_key;
 }
 

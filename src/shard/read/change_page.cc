@@ -92,10 +92,9 @@ class ChangePage {
       return MakeStatus(absl::StatusCode::kOutOfRange, "an older version of Terrane has stored its changes of ",
                         UtcText(WallOfHybrid(logged.entry.hybrid_time())));
     }
-    const v1::ChangeNote& note = logged.note();
-    if (note.kind() == v1::ChangeNote::NOTHING) return absl::OkStatus();
-    const std::string_view paths = request_.each_write() ? note.paths() : std::string_view();
-    return AddWrite(logged, {note.kind(), change.document(), note.before(), paths}, std::move(place), goes_first);
+    const NotedWrite write = WholeWriteOf(logged.note(), change.document(), request_.each_write());
+    if (write.kind == v1::ChangeNote::NOTHING) return absl::OkStatus();
+    return AddWrite(logged, write, std::move(place), goes_first);
   }
 
   absl::Status AddSteps(const Logged& logged, uint64_t time) {

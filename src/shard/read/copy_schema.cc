@@ -44,7 +44,6 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
   schema->indexes.clear();
   schema->forced = false;
   const std::string_view name = options.hint_name().empty() ? hint : options.hint_name();
-  if (name == "$natural") return absl::OkStatus();
   const bool has_key = !options.hint_key().empty() && document::ValidateStructure(options.hint_key()).ok();
   const document::ValueView key =
       has_key ? document::ValueView(document::Type::kDocument, options.hint_key()) : document::ValueView();
@@ -62,6 +61,13 @@ absl::Status SetUsableIndexes(const IndexesOfCopy* indexes, std::string_view hin
       schema->indexes.push_back({index.record.definition().name(), index.prefix(), index.key, index.array_fields(),
                                  index.id(), index.types()});
   };
+  if (name == "$natural") {
+    // In a collection that is spread by a hash, only this index has the natural order.
+    for (const CopyIndex& index : all) {
+      if (index.record.definition().ends_with_id() && index.record.definition().name() == "_id_") add(index);
+    }
+    return absl::OkStatus();
+  }
   if (hinted != all.end() && hinted->HasAll()) {
     add(*hinted);
     schema->forced = options.of_driver() && !schema->indexes.empty();

@@ -31,7 +31,10 @@ absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrd
     return sort.parts().empty() ? std::string() : document::SortKeyOf(search.plans().query.filter, sort, document);
   };
   TERRANE_ASSIGN_OR_RETURN(std::string place, document::Metered(sort_key));
-  if (page->has_first() && place >= page->sort_key()) return true;
+  if (page->has_first()) {
+    const bool ties_by_id = search.plans().schema.shard_key.is_spread() && place == page->sort_key();
+    if (ties_by_id ? search.match().place.id >= page->first().id() : place >= page->sort_key()) return true;
+  }
   page->mutable_first()->set_shard_key(std::string(search.stored_key()));
   page->mutable_first()->set_id(std::string(search.match().place.id));
   page->set_sort_key(std::move(place));
@@ -67,6 +70,12 @@ absl::StatusOr<document::SortOrder> PreferredOrder(const Core& core, const Searc
   return pattern.ok() ? document::OrderOfBestIndex(request.query.filter, *pattern, keys) : document::SortOrder();
 }
 
+// Whether the keys of the request's matches are not in the order of their ids, although applications expect that.
+bool LacksNaturalOrder(const Core& core, const SearchRequest& request) {
+  const absl::StatusOr<document::ShardKeyPattern> pattern = PatternOf(core, request.ranges[0].copy);
+  return pattern.ok() && pattern->is_spread();
+}
+
 // The search for the first match of a request without a sort. Null: no index gives an order.
 absl::StatusOr<std::unique_ptr<ShardSearch>> OpenInOrderOfRead(const Core& core, const CallState& call,
                                                                const SearchRequest& unsorted,
@@ -78,11 +87,12 @@ absl::StatusOr<std::unique_ptr<ShardSearch>> OpenInOrderOfRead(const Core& core,
   SearchRequest request = unsorted;
   request.query.sort = order;
   request.query.order = search::TotalOrder{order};
-  request.query.prefers_order = true;
+  const bool is_natural = order.parts() == document::OrderOfIds().parts() && LacksNaturalOrder(core, unsorted);
+  request.query.prefers_order = !is_natural;
   request.query.limit = 1;
   request.after.reset();
   TERRANE_ASSIGN_OR_RETURN(auto sorted, ShardSearch::Open(core, call, std::move(request)));
-  if (!sorted->has_order_of_index() && !sorted->plans().schema.forced) return nullptr;
+  if (!is_natural && !sorted->has_order_of_index() && !sorted->plans().schema.forced) return nullptr;
   return sorted;
 }
 
@@ -103,14 +113,21 @@ absl::StatusOr<bool> FindFirstInOrderOfRead(const Core& core, const CallState& c
 absl::Status FindFirstMatch(const Core& core, const CallState& call, SearchRequest request,
                             const document::SortOrder& preferred, v1::ShardFindFirstResponse* page) {
   const SearchedRanges ranges = request.ranges;
-  const bool by_key = request.query.sort.parts().empty();
-  if ((!by_key || request.options->in_index_order()) && !request.after) {
-    TERRANE_ASSIGN_OR_RETURN(const bool is_known, by_key ? FindFirstInOrderOfRead(core, call, request, preferred, page)
-                                                         : FindFirstByIndex(core, call, request, page));
-    if (is_known) {
-      ReportAllDone(ranges, page);
-      return absl::OkStatus();
-    }
+  bool by_key = request.query.sort.parts().empty();
+  bool is_known = false;
+  if (by_key && request.options->in_index_order() && !request.after) {
+    TERRANE_ASSIGN_OR_RETURN(is_known, FindFirstInOrderOfRead(core, call, request, preferred, page));
+  }
+  const bool by_ids = by_key && !is_known && LacksNaturalOrder(core, request);
+  if (by_ids) request.query.sort = document::OrderOfIds();
+  by_key = by_key && !by_ids;
+  if (!by_key && !request.after) {
+    TERRANE_ASSIGN_OR_RETURN(is_known, FindFirstByIndex(core, call, request, page));
+  }
+  if (by_ids) page->set_order(request.query.sort.ToBson());
+  if (is_known) {
+    ReportAllDone(ranges, page);
+    return absl::OkStatus();
   }
   const document::SortOrder sort = std::exchange(request.query.sort, {});
   request.query.limit = by_key ? 1 : 0;

@@ -55,7 +55,7 @@ absl::Status SetSpanOfHint(const terrane::v1::SearchOptions& options, search::Sc
   search::Index& index = schema->indexes.front();
   if (index.key->kind() != Kind::kPlain && index.key->kind() != Kind::kHashed)
     return InvalidArgument("min and max are not for the text, geo or wildcard index ", index.name);
-  return ReadSpan(options, index.key->parts(), index.key->collation(), &index.span);
+  return ReadSpan(options, index.key->declared_parts(), index.key->collation(), &index.span);
 }
 
 }  // namespace

@@ -138,11 +138,12 @@ class DocumentService final : public v1::ShardDocuments::CallbackService {
 // A larger request takes so much time that others should not wait for it.
 constexpr size_t kSmallBytes = 16 << 10;
 
+constexpr size_t kShortFilter = 1024;
+
 // An index or a limit may lead to few documents.
 template <typename Request>
 bool MayBeShort(const Request& request) {
   constexpr int kFewDocuments = 102;
-  constexpr size_t kShortFilter = 1024;
   return (!request.filter().empty() || (request.limit() > 0 && request.limit() <= kFewDocuments)) &&
          request.filter().size() <= kShortFilter && request.skip() <= kFewDocuments &&
          request.others_size() < kFewRanges;
@@ -158,6 +159,9 @@ bool MayRunHere(const Request& request) {
     return MayBeShort(request) && request.resume().empty();
   } else if constexpr (kIsOneOf<Request, v1::ShardSortedRequest>) {
     return MayBeShort(request) && !request.has_after();
+  } else if constexpr (kIsOneOf<Request, v1::ShardFindFirstRequest>) {
+    return request.filter().size() <= kShortFilter && request.others_size() < kFewRanges && request.resume().empty() &&
+           request.most_listed() == 0 && request.later_statements() == 0;
   } else if constexpr (kIsOneOf<Request, v1::ShardAggregateRequest>) {
     return request.pipeline().size() <= kSmallBytes && request.others_size() < kFewRanges && request.resume().empty();
   } else if constexpr (kIsOneOf<Request, v1::ShardWriteRequest>) {

@@ -52,6 +52,12 @@ void NoteDifference(const v1::Change& change, const std::optional<std::string>& 
 
 void FillNote(v1::Change* change, const std::optional<std::string>& old, std::string_view pattern,
               v1::ChangeNote* note) {
+  if (document::IsKeyOfSpread(pattern)) {
+    static const auto* const of_id = new std::string(document::Builder().Append("_id", 1).Finish());
+    pattern = *of_id;
+    note->set_hides_key(!change->steps().empty());
+    note->set_half_of_move(change->half_of_move());
+  }
   NoteDifference(*change, old, pattern, note);
   if (!change->paths().empty()) note->set_allocated_paths(change->release_paths());
   note->mutable_steps()->Swap(change->mutable_steps());
@@ -75,12 +81,26 @@ void DescribeWrite(const NotedWrite& write, const v1::ChangeNote& note, const v1
                 : kind == v1::ChangeNote::REPLACE ? v1::ShardChange::REPLACE
                                                   : v1::ShardChange::DELETE);
   if (kind == v1::ChangeNote::UPDATE) {
-    out->set_description(write.paths.empty()
-                             ? note.description()
-                             : document::DescribePaths(write.paths, write.document, request.expanded()));
+    out->set_description(!write.paths.empty() ? document::DescribePaths(write.paths, write.document, request.expanded())
+                         : write.description.empty() ? note.description()
+                                                     : write.description);
   }
   if (request.full_document() || kind != v1::ChangeNote::UPDATE) out->set_document(std::string(write.document));
   if (request.pre_images()) out->set_before(std::string(write.before));
+}
+
+NotedWrite WholeWriteOf(const v1::ChangeNote& note, std::string_view document, bool with_paths) {
+  if (note.half_of_move() == v1::ChangeNote::DELETE) return {};
+  if (note.half_of_move() == v1::ChangeNote::NOTHING)
+    return {note.kind(), document, note.before(), with_paths ? note.paths() : std::string_view()};
+  NotedWrite write{v1::ChangeNote::REPLACE, document, "", ""};
+  if (note.half_of_move() != v1::ChangeNote::UPDATE || note.steps_size() != 1) return write;
+  const v1::WriteStep& step = note.steps(0);
+  if (note.has_pre_images()) write.before = step.before();
+  if (step.part_of() != v1::ChangeNote::UPDATE) return write;
+  write.description = document::DescribeUpdate(step.before(), document).value_or("");
+  if (!write.description.empty()) write.kind = v1::ChangeNote::UPDATE;
+  return write;
 }
 
 absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document, bool joins_key_changes,
@@ -95,7 +115,7 @@ absl::Status VisitSteps(const v1::ChangeNote& note, std::string_view document, b
       if (!made) return Internal("a step of a transaction does not fit the next one");
       before = *made;
     }
-    const bool is_joined = joins_key_changes && step.part_of() != v1::ChangeNote::NOTHING;
+    const bool is_joined = (joins_key_changes || note.hides_key()) && step.part_of() != v1::ChangeNote::NOTHING;
     NotedWrite write{step.kind(), document, before, "", document.empty() ? before : document};
     if (is_joined) write = {step.part_of(), document, step.before(), "", step.before()};
     if (write.kind == v1::ChangeNote::UPDATE) write.paths = step.paths();

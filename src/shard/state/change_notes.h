@@ -20,10 +20,13 @@ void FillNote(terrane::v1::Change* change, const std::optional<std::string>& old
 struct NotedWrite {
   terrane::v1::ChangeNote::Kind kind = terrane::v1::ChangeNote::NOTHING;
   std::string_view document;
-  std::string_view before;   // empty: there is no pre-image
-  std::string_view paths;    // empty: the note's description counts
-  std::string_view keyed{};  // a version with the key as this write has it. Empty: the note's key counts
+  std::string_view before;    // empty: there is no pre-image
+  std::string_view paths;     // empty: the note's description counts
+  std::string_view keyed{};   // a version with the key as this write has it. Empty: the note's key counts
+  std::string description{};  // of an update without paths. Empty: that of the note
 };
+// What has become of the document in a whole entry of the log. `document` is that of the change.
+NotedWrite WholeWriteOf(const terrane::v1::ChangeNote& note, std::string_view document, bool with_paths);
 
 // Sets kind, key, document, description and pre-image. The write must have changed something.
 void DescribeWrite(const NotedWrite& write, const terrane::v1::ChangeNote& note,

@@ -40,6 +40,7 @@ absl::StatusOr<CopyIndex> ParseIndex(const v1::CopyIndex& record) {
   }
   absl::StatusOr<document::IndexKey> key = document::IndexKey::Of(definition);
   if (key.ok()) key->LimitEntries(definition.max_entries_bytes());
+  if (key.ok() && definition.ends_with_id()) key->EndWithId();
   if (key.ok() && !record.takes_large()) key->TakeLargeDocuments(false);
   // A failed index has no entries.
   if (key.ok() && (key->Fingerprint() == definition.fingerprint() || definition.state() == v1::Index::FAILED))

@@ -8,6 +8,7 @@
 #include "net/rpc/transaction_errors.h"
 #include "shard/attempt_gate.h"
 #include "shard/read/copy_schema.h"
+#include "shard/request_gate.h"
 #include "shard/state/entry_level.h"
 #include "shard/write/document_check.h"
 
@@ -177,6 +178,8 @@ absl::StatusOr<bool> TransactionWrite::CheckIsFirst(const storage::ReadView& vie
   if (change.document().empty() || record.matched() > 0) return false;
   TERRANE_ASSIGN_OR_RETURN(const auto stored, view.GetDocument(copy, change.shard_key(), change.id()));
   if (stored) return rpc::WriteConflict("a document has been inserted before");
+  if (const absl::Status arrays = CheckArraysAllowed(core_, copy, change.shard_key()); !arrays.ok())
+    return rpc::WriteConflict(MessageOf(arrays));
   const DocumentCheck check{core_.applier->IndexesOf(copy), /*skips_validator=*/false, core_.clock};
   TERRANE_RETURN_IF_ERROR(check.Check(change.document()));
   return true;

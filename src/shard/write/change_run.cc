@@ -11,6 +11,7 @@
 #include "net/rpc/status.h"
 #include "net/rpc/transaction_errors.h"
 #include "shard/attempt_gate.h"
+#include "shard/request_gate.h"
 #include "shard/state/carried_retries.h"
 #include "shard/state/unique_check.h"
 #include "shard/transaction/transaction_path.h"
@@ -311,6 +312,7 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
   if (ConcernsRequest(target->error)) return target->error;
   if (target->has_vanished) return false;
   const bool stores = !change.document().empty() && !change.deleted();
+  if (target->error.ok() && stores && !old) TERRANE_RETURN_IF_ERROR(CheckArraysAllowed(core_, copy(), shard_key));
   if (target->error.ok() && stores && !old && MayBringNewId(*target)) {
     TERRANE_ASSIGN_OR_RETURN(const bool is_decided, CheckNewId(target, &change, drafting));
     if (!is_decided) return false;

@@ -18,8 +18,8 @@ absl::StatusOr<std::vector<v1::GlobalValue>> TakenGlobalValues(const IndexesOfCo
     if (global.stage() < v1::GlobalIndex::ANNOUNCED || (versions.changed && index.key->SeesNoChange(*versions.changed)))
       continue;
     document::IndexKey::Entries before;
-    if (old) before = index.key->EntriesOf(*old).value_or(before);
-    absl::StatusOr<document::IndexKey::Entries> after = index.key->EntriesOf(document);
+    if (old) before = index.key->DeclaredEntriesOf(*old).value_or(before);
+    absl::StatusOr<document::IndexKey::Entries> after = index.key->DeclaredEntriesOf(document);
     if (!after.ok()) return rpc::WithReason(Annotate(after.status(), index.Name()), v1::ErrorDetail::NOT_INDEXABLE);
     for (std::string& values : after->values) {
       if (std::ranges::binary_search(before.values, values)) continue;

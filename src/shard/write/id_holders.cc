@@ -59,6 +59,7 @@ bool IdHolders::CanFind(const Core& core, CopyId copy) {
   if (chunks == nullptr || chunks->empty() || !core.proposer->Knows(kVersion02Level)) return false;
   auto field = document::Fields(chunks->begin()->second.shard_key).begin();
   if (field == std::default_sentinel || field->name == document::kInsertionField) return false;
+  if (document::IsKeyOfSpread(chunks->begin()->second.shard_key)) return false;  // a global index does that
   if (field->name == "_id") {
     const bool is_by_value = field->value.IsNumber();
     if (++field == std::default_sentinel) return false;

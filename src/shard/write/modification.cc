@@ -66,7 +66,12 @@ absl::StatusOr<Modification> Modification::Parse(const Core& core, const CallSta
     result.matches_everything_ = false;
   }
   if (!result.deletes()) TERRANE_RETURN_IF_ERROR(result.ParseUpdate(statement));
-  if (statement.scope() != v1::WriteStatement::ALL && !statement.of_many()) result.AllowKeyChange(core, call, copy);
+  const bool is_page = statement.scope() == v1::WriteStatement::ALL;
+  const bool is_spread = result.pattern_.is_spread_by_field();
+  if (!is_page && (is_spread || !statement.of_many())) result.AllowKeyChange(core, call, copy);
+  result.defers_key_change_ = is_spread && (is_page || statement.of_many());
+  result.defers_all_ =
+      is_spread && is_page && call.statement != nullptr && !result.deletes() && result.may_change_shard_key_;
   if (statement.has_returned()) TERRANE_RETURN_IF_ERROR(result.ParseReturned(statement.returned()));
   if (!statement.sort().empty()) {
     TERRANE_ASSIGN_OR_RETURN(result.order_, document::SortOrder::Parse(statement.sort()));
@@ -97,12 +102,13 @@ bool Modification::HasPlace(std::string_view document, std::string_view place) c
 
 void Modification::FillTimestamps(std::string* bson) const {
   if (!fills_timestamps_) return;
-  if (auto filled = document::FillEmptyTimestamps(*bson, pattern_.paths(), next_timestamp_)) *bson = *std::move(filled);
+  if (auto filled = document::FillEmptyTimestamps(*bson, pattern_.visible_paths(), next_timestamp_))
+    *bson = *std::move(filled);
 }
 
 std::span<const std::string> Modification::KeptPaths() const {
   if (replaces_exactly_) return {};
-  return pattern_.paths();
+  return pattern_.visible_paths();
 }
 
 absl::Status Modification::CheckShardKey(std::string_view document, std::string_view shard_key) const {
@@ -138,7 +144,7 @@ absl::StatusOr<std::string> Modification::Apply(std::string_view document, std::
       return rpc::WithReason(Annotate(status, "an update must leave a valid shard key"),
                              v1::ErrorDetail::SHARD_KEY_CHANGED);
     }
-    if (!allows_key_change_) TERRANE_RETURN_IF_ERROR(status);
+    if (!allows_key_change_ && !status.ok()) return defers_key_change_ ? rpc::NeedsTransaction() : status;
   }
   TERRANE_RETURN_IF_ERROR(CheckForReplicas(*changed));
   TERRANE_RETURN_IF_ERROR(check_.Check(*changed, document));
@@ -176,6 +182,7 @@ absl::Status Modification::SetAnswer(std::optional<std::string_view> before, std
 
 absl::Status Modification::Change(std::string_view document, std::string_view shard_key, int64_t wall_ms,
                                   v1::Change* change, v1::RetryRecord* counts) const {
+  if (defers_all_) return rpc::NeedsTransaction();
   counts->set_matched(1);
   if (deletes()) {
     counts->set_deleted(1);

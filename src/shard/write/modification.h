@@ -82,6 +82,10 @@ class Modification {
   document::ShardKeyPattern pattern_;
   bool may_change_shard_key_ = true;
   bool allows_key_change_ = false;
+  // For a change of all matches in a collection that is spread by a field. The proxy changes the keys of its documents one by
+  // one. In a transaction it gets all matches, because no retry record tells which ones have come from another key.
+  bool defers_key_change_ = false;
+  bool defers_all_ = false;
   bool allows_missing_key_ = false;
   bool replaces_exactly_ = false;  // the writer of a closed collection copies documents, so they gain no fields
   bool fills_timestamps_ = false;

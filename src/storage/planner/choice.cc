@@ -1,6 +1,7 @@
 // Chooses among the candidates: the one with the least cost so far takes the next steps, until it has ended its trial.
 #include <algorithm>
 
+#include "document/index/index_order.h"
 #include "storage/planner/trial.h"
 
 namespace terrane::search {
@@ -10,8 +11,10 @@ constexpr int kStepsOfTurn = 16;
 // A plan that costs no more is taken without a look at the others.
 constexpr int64_t kNegligibleCost = 200;
 
-void AddWays(const Plan& plan, SearchWork* work) {
+// `is_natural`: the search has the order of `_id` only because the collection is spread by a hash.
+void AddWays(const Plan& plan, bool is_natural, SearchWork* work) {
   const auto add = [&](const Scan& scan, bool gives_order) {
+    work->scans = work->scans || (is_natural && !scan.helps);
     if (scan.index != nullptr) return work->Use({.id = scan.index->id, .name = scan.index->name});
     scan.helps || gives_order ? work->Use({}) : void(work->scans = true);
   };
@@ -68,7 +71,9 @@ class Choice final : public Search {
   void AddWork(SearchWork* work) const override {
     if (source_.ranges.empty()) return;
     for (const auto& trial : trials_) trial->AddReads(work);
-    if (winner_ != nullptr) AddWays(winner_->plan(), work);
+    const bool is_natural = plans_->schema.shard_key.is_spread() && plans_->query.order &&
+                            plans_->query.sort.parts() == document::OrderOfIds().parts();
+    if (winner_ != nullptr) AddWays(winner_->plan(), is_natural, work);
   }
 
  private:

@@ -145,12 +145,13 @@ void ExplainScan(const Stream& stream, v1::PlanStage* stage) {
   stage->set_backward(stream.backward);
   if (scan.index == nullptr && !scan.helps && stream.sorted_parts == 0) return stage->set_name("COLLSCAN");
   stage->set_name(scan.index != nullptr ? "IXSCAN" : "CLUSTERED_IXSCAN");
-  stage->set_key(document::SortOrder(scan.parts).ToBson());
+  const size_t shown = scan.parts.size() - (scan.index != nullptr && scan.index->key->has_added_id() ? 1 : 0);
+  stage->set_key(document::SortOrder({std::from_range, std::span(scan.parts).first(shown)}).ToBson());
   if (scan.index != nullptr) {
     stage->set_index(scan.index->name);
     stage->set_arrays(scan.index->array_fields != 0);
   }
-  for (size_t i = 0; i < scan.parts.size(); ++i) {
+  for (size_t i = 0; i < shown; ++i) {
     v1::PlanStage::Bounds& bounds = *stage->add_bounds();
     bounds.set_field(EscapeBrokenUtf8(scan.parts[i].path));
     const Intervals& values = scan.bounds[i].values;

@@ -56,6 +56,16 @@ const Scan* GatheredBy(const Plan& plan) {
   return gathers && plan.branches.size() == 1 && plan.branches[0].size() == 1 ? plan.branches[0][0].get() : nullptr;
 }
 
+// The key of a spread by a hash must not decide ties.
+void EndWithId(TotalOrder* order) {
+  constexpr size_t kMostFieldsOfOrder = 32;
+  std::vector<document::SortOrder::Part> parts = order->fields.parts();
+  if (parts.size() >= kMostFieldsOfOrder || std::ranges::contains(parts, "_id", &document::SortOrder::Part::path))
+    return;
+  parts.push_back({"_id", order->descending_keys});
+  order->fields = document::SortOrder(std::move(parts));
+}
+
 class Planner {
  public:
   explicit Planner(Plans* plans)
@@ -74,6 +84,7 @@ class Planner {
     if (std::ranges::any_of(scans, IsRanked) && !document::HasNear(query_.filter))
       std::erase_if(scans, [](const SharedScan& scan) { return !IsRanked(scan) && !scan->named; });
     plans_.order = query_.order ? *query_.order : OrderOfTies(scans);
+    if (sorted() && schema_.shard_key.is_spread()) EndWithId(&plans_.order);
     FindCovers();
     std::ranges::stable_sort(scans, std::greater(), [](const SharedScan& scan) { return Promise(*scan); });
     if (AddRanked(scans) || AddUnordered(scans, conditions)) return;
@@ -106,11 +117,17 @@ class Planner {
     return scan;
   }
 
+  // The index would then give the fields of a match in its own order, which it does not do before a spread.
+  bool ReadsAddedId(const Index& index) const {
+    return index.key->has_added_id() && read_ && std::ranges::contains(*read_, "_id");
+  }
+
   void FindCovers() {
     if (!read_) return;
     std::vector<std::string> paths = *read_;
     for (const document::SortOrder::Part& part : plans_.order.fields.parts()) paths.push_back(part.path);
     for (const Index& index : schema_.indexes) {
+      if (ReadsAddedId(index)) continue;
       if (std::optional<Cover> cover = Cover::Of(index, paths)) plans_.covers.push_back(*std::move(cover));
     }
   }
@@ -119,7 +136,7 @@ class Planner {
   // If all matches are read at once, all entries of an index may cost less than all documents.
   bool MayReadWhole(const Index& index) const {
     return read_ && !read_->empty() && query_.limit == 0 && query_.page_bytes == 0 && !sorted() &&
-           index.types != document::kAnyValueTypes && Cover::Of(index, *read_).has_value();
+           index.types != document::kAnyValueTypes && !ReadsAddedId(index) && Cover::Of(index, *read_).has_value();
   }
 
   bool MayServe(const Index& index, const Conditions& conditions) const {

@@ -119,6 +119,10 @@ void HashPart(const document::ShardKeyPattern& shard_key, size_t part, Scan* sca
       point.min = HashOf(shard_key, part, point.min);
       point.max = point.min + '\xFF';
     }
+    if (shard_key.has_arrays()) {
+      const std::string of_arrays(document::kHashOfArrays);
+      values.push_back({.min = of_arrays, .max = of_arrays + '\xFF', .point = true});
+    }
     std::ranges::sort(values, {}, &Interval::min);
     values.erase(std::unique(values.begin(), values.end()), values.end());
   } else if (values != AllValues()) {
@@ -212,7 +216,8 @@ void AddScans(const Scan& empty, const Conditions& conditions, document::Collati
     for (size_t i = 0; i < scan->parts.size(); ++i) {
       scan->stored.push_back(StoredValues(*scan, i));
       scan->exact = scan->exact && !HasLongBounds(scan->bounds[i].values);
-      has_entries = has_entries || HasField(*scan, i, conditions);
+      const bool is_added_id = key.has_added_id() && i + 1 == scan->parts.size();
+      has_entries = has_entries || (!is_added_id && HasField(*scan, i, conditions));
     }
     if (key.kind() == document::IndexKey::Kind::kWildcard) has_entries = scan->bounds[key.special_part() + 1].present;
     if (has_entries) scans->push_back(std::move(scan));

@@ -33,9 +33,14 @@ std::optional<SpreadPrediction> Predicted(const v1::QueryStatistics& query, cons
 }
 
 TEST(SpreadPredictionTest, FindsThatLookupsAndScansPayAndQueuesDoNot) {
-  EXPECT_DOUBLE_EQ(Predicted(Calls("find", R"({"_id": 1})", 100, 1), {.shards = 8})->relief, 8);
-  EXPECT_GT(Predicted(Calls("aggregate", R"([{"$match": {"a": 1}}])", 100, 10'000), {.shards = 8})->relief, 7);
+  EXPECT_NEAR(Predicted(Calls("find", R"({"_id": 1})", 100, 1), {.shards = 8})->relief, 7, 0.1);
+  EXPECT_GT(Predicted(Calls("aggregate", R"([{"$match": {"a": 1}}])", 100, 10'000), {.shards = 8})->relief, 6.5);
   EXPECT_LT(Predicted(Calls("findAndModify", R"({"state": 1})", 100, 1, R"({"at": 1})"), {.shards = 8})->relief, 1.5);
+  v1::QueryStatistics contested = Calls("findAndModify", R"({"state": 1})", 100, 1, R"({"at": 1})");
+  contested.mutable_figures()->set_documents(20'000);
+  EXPECT_LT(Predicted(contested, {.shards = 8})->relief, 1.5);
+  contested.mutable_figures()->set_sorts(true);
+  EXPECT_GT(Predicted(contested, {.shards = 8})->relief, 1.5) << "without an index, the shards share the sort";
   EXPECT_LT(Predicted(Calls("find", "{}", 100, 20, R"({"at": -1})"), {.shards = 8})->relief, 1);
   EXPECT_LT(Predicted(Calls("find", R"({"user": 1})", 100, 10), {.shards = 8})->relief, 1.5);
 }
@@ -43,7 +48,7 @@ TEST(SpreadPredictionTest, FindsThatLookupsAndScansPayAndQueuesDoNot) {
 TEST(SpreadPredictionTest, CountsAscendingIdsAndGlobalIndexes) {
   const v1::QueryStatistics inserts = Calls("insert", "", 100, 0);
   EXPECT_DOUBLE_EQ(Predicted(inserts, {.shards = 4, .ids_ascend = true})->relief, 1);
-  EXPECT_DOUBLE_EQ(Predicted(inserts, {.shards = 4, .ids_ascend = false})->relief, 4);
+  EXPECT_NEAR(Predicted(inserts, {.shards = 4, .ids_ascend = false})->relief, 1.5, 0.1);
   v1::Collection users;
   v1::Index& index = *users.add_indexes();
   index.set_key(document::Builder().Append("mail", 1).Finish());
@@ -57,6 +62,38 @@ TEST(SpreadPredictionTest, IsTheSameBeforeAndAfterTheSpread) {
   const auto before = Predicted(Calls("find", "{}", 100, 20, R"({"at": -1})"), {.shards = 4});
   const auto after = Predicted(Calls("find", "{}", 100, 80, R"({"at": -1})"), {.shards = 4, .present_shards = 4});
   EXPECT_DOUBLE_EQ(before->relief, after->relief);
+}
+
+// "?": it waits for a sample.
+std::string BestField(const std::vector<v1::QueryStatistics>& queries,
+                      std::optional<FieldValues> values = FieldValues()) {
+  RecentQueries recent;
+  recent.Update(ListOf(queries), 0s, 1min);
+  const auto best =
+      PredictBestSpread({}, recent.Of("app.t"), {.shards = 8}, [&](const std::string&) { return values; });
+  return best ? best->field : "?";
+}
+
+TEST(SpreadPredictionTest, ChoosesTheCheapestKeyThatIsClearlyBest) {
+  const v1::QueryStatistics by_id = Calls("find", R"({"_id": 1})", 100, 1);
+  const v1::QueryStatistics by_user = Calls("find", R"({"user": 1})", 100, 10);
+  EXPECT_EQ(BestField({by_id}, std::nullopt), "");
+  EXPECT_EQ(BestField({by_id, Calls("insert", "", 100, 0)}), "_id");
+  EXPECT_EQ(BestField({by_id, by_user}), "user");
+  EXPECT_EQ(BestField({by_id, by_user}, std::nullopt), "?");
+  EXPECT_EQ(BestField({by_id, by_user}, FieldValues{.commonest = 0.9}), "") << "one shard would get most requests";
+  EXPECT_EQ(BestField({by_user, Calls("insert", "", 2000, 0)}), "_id") << "each insert would need an entry";
+}
+
+TEST(SpreadPredictionTest, CountsChangesOfTheField) {
+  const v1::QueryStatistics by_user = Calls("find", R"({"user": 1})", 100, 10);
+  v1::QueryStatistics updates = Calls("update", R"({"_id": 1})", 100, 1);
+  for (int call = 0; call < 100; ++call)
+    CountChangedPaths({.is_json = true, .update = R"({"$inc": {"n": 1}})"}, updates.mutable_figures());
+  EXPECT_EQ(BestField({by_user, updates}), "user");
+  for (int call = 0; call < 100; ++call)
+    CountChangedPaths({.is_json = true, .update = R"({"$set": {"user.name": 1}})"}, updates.mutable_figures());
+  EXPECT_EQ(BestField({by_user, updates}), "");
 }
 
 TEST(SpreadPredictionTest, NeedsRequestsAndShards) {

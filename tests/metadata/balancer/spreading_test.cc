@@ -40,7 +40,10 @@ struct GrowingCluster : SmallCluster {
     const auto next = snapshot.chunks.begin() + step.chunk + 1;
     EXPECT_FALSE(collection.waits);
     if (step.kind == Step::Kind::kMove) return Move(chunk, step.target);
-    if (step.kind == Step::Kind::kUnspread) {
+    if (step.kind == Step::Kind::kRespread) {
+      collection.field = collection.best_field;
+    } else if (step.kind == Step::Kind::kUnspread) {
+      collection.field.clear();
       collection.unsharded = true;
       collection.spread = false;
       Move(chunk, step.target);
@@ -52,6 +55,7 @@ struct GrowingCluster : SmallCluster {
     } else if (step.kind == Step::Kind::kSpread) {
       collection.unsharded = false;
       collection.spread = collection.waits = true;
+      if (step.need == Step::Need::kPays) collection.field = collection.best_field;
     } else if (step.kind == Step::Kind::kMerge) {
       Move(chunk, step.target);
       Move(*next, step.target);
@@ -160,6 +164,8 @@ TEST(SpreadingTest, SpreadsForLoadOnlyIfItLastsAndCanBeDivided) {
   GrowingCluster ascending = cluster;
   ascending.snapshot.chunks[0].shape = Shape::kWandering;
   EXPECT_THAT(StepsOf(ascending), IsEmpty());
+  ascending.users().best_field = "_id";
+  EXPECT_EQ(ascending.MakePlan().steps.size(), 1U) << "a hash divides new keys";
   ASSERT_TRUE(cluster.Settle());
   EXPECT_NEAR(cluster.MakePlan().now[1].load, 3000, 500);
 }
@@ -209,9 +215,32 @@ TEST(SpreadingTest, TakesBackASpreadThatHasStoppedPayingIfItFits) {
   }
 }
 
+TEST(SpreadingTest, GivesAnotherKeyOnlyForALargeGainThatHasLasted) {
+  const auto steps_after = [](std::chrono::minutes time, double relief, int64_t used_megabytes = 300) {
+    GrowingCluster cluster(2, 300);
+    cluster.Add(2, 300);
+    Collection& users = cluster.users();
+    users.unsharded = false;
+    users.spread = true;
+    users.present_relief = 2;
+    users.relief = relief;
+    users.best_field = "user";
+    cluster.snapshot.shards[0].used_bytes = used_megabytes * kMegabyte;
+    SpreadWatch watch;
+    for (const auto now : {std::chrono::minutes(0), time})
+      watch.Judge(cluster.policy, now, 0, std::chrono::days(1), &users);
+    return std::ranges::count(cluster.MakePlan().steps, Step::Kind::kRespread, &Step::kind);
+  };
+  EXPECT_EQ(steps_after(std::chrono::minutes(60), 3), 1);
+  EXPECT_EQ(steps_after(std::chrono::minutes(59), 3), 0);
+  EXPECT_EQ(steps_after(std::chrono::minutes(60), 2.9), 0);
+  EXPECT_EQ(steps_after(std::chrono::minutes(60), 3, 7900), 0) << "the copy would not fit";
+}
+
 TEST(SpreadingTest, ChangesACollectionAtMostTwiceInADayOfShiftingTraffic) {
   constexpr std::chrono::minutes kBetweenRounds(5);
   int all_changes = 0;
+  int other_keys = 0;
   for (uint64_t seed = 1; seed <= 50; ++seed) {
     GrowingCluster cluster(4, 100, seed);
     cluster.SetCaches(1000);
@@ -219,27 +248,36 @@ TEST(SpreadingTest, ChangesACollectionAtMostTwiceInADayOfShiftingTraffic) {
     std::optional<std::chrono::minutes> chosen;
     std::vector<std::chrono::minutes> changes;
     double load = 0;
+    std::map<std::string, double> reliefs = {{"", 0}, {"_id", 0}, {"user", 0}, {"shop", 0}};  // by the field of the key
     for (std::chrono::minutes now{0}; now < std::chrono::days(3); now += kBetweenRounds) {
       if (cluster.random.OneIn(static_cast<int>(4 + seed))) {
-        cluster.users().relief = static_cast<double>(cluster.random.Between(0, 30)) / 10;
+        const int64_t most = cluster.random.OneIn(3) ? 12 : 40;
+        for (auto& [field, relief] : reliefs) relief = static_cast<double>(cluster.random.Between(0, most)) / 10;
         load = static_cast<double>(cluster.random.Between(0, 8000));
       }
+      Collection& users = cluster.users();
+      std::tie(users.best_field, users.relief) =
+          *std::ranges::max_element(reliefs, {}, [](const auto& key) { return key.second; });
+      users.present_relief = reliefs[users.field];
       for (Chunk& chunk : cluster.snapshot.chunks) {
         chunk.load = static_cast<float>(load) * static_cast<float>(chunk.bytes) / static_cast<float>(100 * kMegabyte);
         chunk.shape = Shape::kSpread;
       }
       watch.Judge(cluster.policy, now, load, chosen.transform([&](auto then) { return now - then; }), &cluster.users());
-      const bool was_spread = cluster.users().spread;
+      const std::pair before(users.spread, users.field);
       std::vector<Step> steps = cluster.MakePlan().steps;
       std::ranges::sort(steps, std::greater(), &Step::chunk);
       for (const Step& step : steps) cluster.CarryOut(step);
       cluster.users().waits = false;
-      if (cluster.users().spread != was_spread) changes.push_back(*(chosen = now));
+      if (std::pair(users.spread, users.field) == before) continue;
+      changes.push_back(*(chosen = now));
+      other_keys += before.first && users.spread ? 1 : 0;
     }
     for (size_t i = 2; i < changes.size(); ++i) EXPECT_GE(changes[i] - changes[i - 2], std::chrono::days(1)) << seed;
     all_changes += static_cast<int>(changes.size());
   }
   EXPECT_GT(all_changes, 150) << "the traffic must make it change its mind";
+  EXPECT_GT(other_keys, 30);
 }
 
 TEST(SpreadingTest, DrainsADatabaseThatFitsOnlyInParts) {

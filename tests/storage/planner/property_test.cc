@@ -398,10 +398,12 @@ void CheckCollections(uint64_t first, uint64_t usual, storage::Store* store) {
     for (int i = 0; i < 40 && !testing::Test::HasFailure(); ++i) collection.CheckQuery();
   }
   if (seeds < usual || testing::Test::HasFailure()) return;
-  for (const char* kind :
+  for (const std::string kind :
        {"count", "distinct", "union", "gather", "merge of scans", "merge of values", "sort of ties", "sort", "index",
-        "index backward", "documents", "documents backward", "stuck", "firsts", "listed", "covered", "unordered"})
+        "index backward", "documents", "documents backward", "stuck", "firsts", "listed", "covered", "unordered"}) {
+    if (first >= kFirstSpreadSeed && kind == "documents backward") continue;  // no sort follows a hash
     EXPECT_GT(tally[kind], static_cast<int64_t>(seeds / 50)) << "too few plans with matches: " << kind;
+  }
 }
 
 TEST(PropertyTest, EveryPlanGivesTheAnswerOfAScan) {
@@ -414,6 +416,10 @@ TEST(PropertyTest, AlsoWithCollationsAndAllKindsOfIndexes) {
 
 TEST(PropertyTest, AlsoWithValuesThatAreTooLongForAnEntry) {
   CheckCollections(kFirstLongSeed, 30, nullptr);
+}
+
+TEST(PropertyTest, AlsoInCollectionsThatAreSpreadByAHash) {
+  CheckCollections(kFirstSpreadSeed, 120, nullptr);
 }
 
 TEST(PropertyTest, AlsoWithTheCursorsOfRocksDb) {

@@ -40,7 +40,7 @@ RandomSearches::RandomSearches(uint64_t seed)
     for (const std::string& text : {std::string("X"), std::string("x"), std::string("Y"), longer + "x", longer + "y"})
       odd_values_.push_back(StrCat("\"", text, "\""));
   }
-  if (seed >= kFirstLongSeed) {
+  if (seed >= kFirstLongSeed && seed < kFirstSpreadSeed) {
     // The encoding of a text has three more bytes, so the first one just fits.
     const std::string longer(document::kWholeValueBytes - 3, 'x');
     for (const char* const end : {"", "x", "xxxx", "xxxxa", "xxxxY", "xxxxy", "xxxxz", "y1234"})
@@ -64,10 +64,24 @@ RandomSearches::RandomSearches(uint64_t seed)
              R"({"k": "hashed", "m.n": 1})", R"({"k": 1, "_id": 1})", R"({"k": "hashed", "_id": 1})",
              R"({"_id": 1, "k": 1})", R"({"k": 1, "m.n": "hashed"})", R"({"k": 1, "_id": "hashed", "m.n": 1})"}),
       std::move(indexes));
+  if (seed >= kFirstSpreadSeed) Spread();
   Parts& key = keys_.emplace_back();
   for (const std::string& path : schema_.shard_key.paths()) key.push_back({path});
   if (!schema_.shard_key.DependsOn("_id")) key.push_back({"_id"});
   partial_filters_.emplace_back();
+}
+
+void RandomSearches::Spread() {
+  std::vector<Index> indexes = schema_.indexes;
+  if (random_.OneIn(2)) indexes.push_back(IndexOf(R"({"_id": 1})"));
+  for (Index& index : indexes) {
+    document::IndexKey key = *index.key;
+    key.EndWithId();
+    index.key = std::make_shared<document::IndexKey>(std::move(key));
+  }
+  schema_ = SchemaOf(OneOf({R"({"_id": "spread"})", R"({"k": "spread", "_id": 1})", R"({"a": "spread", "_id": 1})",
+                            R"({"a.b": "spread", "_id": 1})", R"({"b": "spread", "_id": 1})"}),
+                     std::move(indexes));
 }
 
 Index RandomSearches::SpecialIndex(const Parts& key) {

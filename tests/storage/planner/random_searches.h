@@ -15,6 +15,8 @@ namespace terrane::search {
 inline constexpr uint64_t kFirstSpecialSeed = 2'000'000;
 // From this seed on, some values are too long for an index entry. Every other seed has those indexes.
 inline constexpr uint64_t kFirstLongSeed = 3'000'000;
+// From this seed on, the collection is spread by a hash, and values are short again.
+inline constexpr uint64_t kFirstSpreadSeed = 4'000'000;
 
 class RandomSearches {
  public:
@@ -36,6 +38,7 @@ class RandomSearches {
   std::string OneOf(std::initializer_list<const char*> choices);
   std::string List(int64_t least, int64_t most, const std::function<std::string()>& item);
   std::string Path();
+  void Spread();
   Index SpecialIndex(const Parts& key);
   void AddPart(Parts* parts);
   std::string Scalar();

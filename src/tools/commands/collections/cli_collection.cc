@@ -158,7 +158,11 @@ std::string Bytes(const v1::CollectionInfo& info) {
 }
 
 std::string ShardingWords(const v1::Collection& collection, const std::string& key) {
-  return collection.unsharded() ? "not sharded" : collection.spread() ? "spread" : key;
+  return collection.unsharded() ? "not sharded"
+         : !collection.spread() ? key
+         : document::IsKeyOfSpread(collection.shard_key())
+             ? "spread by " + EscapeControls(document::DescribeSpread(collection.shard_key()))
+             : "spread";
 }
 
 // "s2 does not answer"

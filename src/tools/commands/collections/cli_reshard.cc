@@ -1,4 +1,6 @@
 // terrane collection reshard, and unshard
+#include "tools/commands/collections/cli_reshard.h"
+
 #include <thread>
 
 #include "common/base/progress.h"
@@ -40,6 +42,7 @@ std::string ShardKeyText(const std::string& bson) {
 }
 
 std::string ReshardGoalText(const v1::Resharding& record) {
+  if (record.kind() == v1::SPREAD) return EscapeControls(document::DescribeSpread(record.new_key()));
   return record.kind() == v1::UNSHARD ? "one shard" : ShardKeyText(record.new_key());
 }
 
@@ -87,8 +90,9 @@ void PrintResharding(Cli& cli, const std::string& name, const v1::ReshardingStat
   }
   if (record.stage() == v1::Resharding::CANCELLED)
     return cli.Line(StrCat(name, " was not resharded to ", ReshardGoalText(record), ": ", record.reason()));
-  cli.Line(record.kind() == v1::UNSHARD ? StrCat(name, " is unsharded")
-                                        : StrCat(name, " has the shard key ", ShardKeyText(record.new_key())));
+  cli.Line(record.kind() == v1::UNSHARD  ? StrCat(name, " is unsharded")
+           : record.kind() == v1::SPREAD ? StrCat(name, " is spread by ", ReshardGoalText(record))
+                                         : StrCat(name, " has the shard key ", ShardKeyText(record.new_key())));
   cli.Line(StrCat("  ", Plural(record.proof().count(), "document"), ", ", FormatBytes(record.proof().bytes()),
                   "; digests equal at the switch; requests held about ", FormatMillis(record.pause_ms())));
   if (record.stage() == v1::Resharding::KEEPING_OLD) {
@@ -203,6 +207,15 @@ void AddUnshardCommand(Command& collection, Cli& cli) {
 }
 
 }  // namespace
+
+absl::StatusOr<int> AwaitResharding(Cli& cli, client::Client& client, const std::string& name,
+                                    const v1::Resharding& begun) {
+  ReshardOptions options;
+  options.name = name;
+  v1::ReshardingStatus status;
+  *status.mutable_resharding() = begun;
+  return WatchResharding(cli, client, options, std::move(status));
+}
 
 void AddReshardCommand(Command& collection, Cli& cli) {
   auto options = std::make_shared<ReshardOptions>();

@@ -4,8 +4,10 @@
 #include "absl/strings/str_join.h"
 #include "common/base/polling.h"
 #include "common/runtime/process.h"
+#include "document/shard_key.h"
 #include "terrane/v1/placement.pb.h"
 #include "tools/cli_command.h"
+#include "tools/commands/collections/cli_reshard.h"
 #include "tools/json.h"
 #include "tools/query_text.h"
 
@@ -14,7 +16,10 @@ namespace {
 
 struct SpreadOptions {
   std::string name;
+  std::string field;
+  bool by_ranges = false;
   bool dry_run = false;
+  bool background = false;
 };
 struct BalancerSetOptions {
   std::string name;
@@ -25,18 +30,39 @@ struct BalancerSetOptions {
 };
 
 absl::StatusOr<int> SpreadCollection(Cli& cli, const SpreadOptions& options) {
+  if (options.by_ranges && !options.field.empty()) return InvalidArgument("give only one of --by and --by-ranges");
+  if (!options.field.empty())
+    TERRANE_RETURN_IF_ERROR(Annotate(document::ShardKeyPattern::OfSpread(options.field).status(), "--by"));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   v1::SpreadCollectionRequest request;
+  request.set_field(options.field);
+  request.set_by_ranges(options.by_ranges);
   request.set_collection(options.name);
   request.set_dry_run(options.dry_run);
   v1::SpreadCollectionResponse response;
   TERRANE_RETURN_IF_ERROR(Explain(*client, client->Administer(request, &response, cli.Call()), options.name));
+  const v1::Collection& collection = response.collection();
+  // An older metadata service ignores the field.
+  if (!options.field.empty() && !response.reshards() && !document::IsKeyOfSpread(collection.shard_key()))
+    return FailedPrecondition("--by needs `terrane upgrade finish`");
   if (!cli.json) {
-    cli.Line(StrCat(options.name, response.collection().spread() ? " is" : " would be", " spread by ranges of _id"));
+    const bool has_key = collection.spread() && !response.reshards();
+    const std::string key = !response.reshards()    ? document::DescribeSpread(collection.shard_key())
+                            : options.field.empty() ? "ranges of _id"
+                                                    : "the hash of " + options.field;
+    cli.Line(StrCat(options.name,
+                    has_key           ? " is"
+                    : options.dry_run ? " would be"
+                                      : " will be",
+                    " spread by ", EscapeControls(key)));
     for (const std::string& cost : response.costs()) cli.Line("  " + EscapeControls(cost));
-    if (response.waits_for_indexes()) cli.Line("its unique indexes are becoming global");
+    if (response.waits_for_indexes() && !response.reshards()) cli.Line("its unique indexes are becoming global");
     cli.out.flush();
   }
+  if (options.background && cli.json) cli.Line(ToJson(response));
+  if (options.background) return kExitOk;
+  if (response.reshards() && !options.dry_run)
+    return AwaitResharding(cli, *client, options.name, collection.resharding());
   request.set_dry_run(true);
   const auto began = std::chrono::steady_clock::now();
   while (!options.dry_run && response.waits_for_indexes()) {
@@ -84,8 +110,12 @@ void AddSpreadCommand(Command& collection, Cli& cli) {
   Command& command =
       AddCommand(collection, cli, "spread", "Let an unsharded collection use all shards", options, SpreadCollection);
   command.Example("terrane collection spread app.users --dry-run");
+  command.Example("terrane collection spread app.orders --by user");
   command.Add("collection", &options->name, kCollectionHelp).Required();
+  command.Add("--by", &options->field, "Copy it to chunks by the hash of this field, which may be _id").Type("FIELD");
+  command.Add("--by-ranges", &options->by_ranges, "Copy a collection that is spread by a hash back to ranges of _id");
   command.Add("--dry-run", &options->dry_run, "Only show what it would cost today's requests");
+  command.Add("--background", &options->background, "Do not wait until it is spread");
 }
 
 void AddBalancerSetCommand(Command& group, Cli& cli) {
