@@ -17,6 +17,7 @@ class Layout:
     """The chunks between the borders lie on two shards in turn. Without a key, Terrane spreads them over three, and MongoDB has none."""
     key: Document
     borders: list[Document]
+    field: str = ""  # not empty: Terrane spreads the collection by its hash, and change events count too
 
 
 LAYOUTS = {
@@ -25,6 +26,8 @@ LAYOUTS = {
     "compound": Layout({"region": 1, "_id": 1}, [{"region": region, "_id": 6} for region in (0, 2, 3)]),
     "hashed": Layout({"region": "hashed"}, [{"region": long(border)} for border in (-2**62, 0, 2**62)]),
     "spread": Layout({}, [{"_id": border} for border in (3, 6, 10)]),
+    # The field `mail` has a unique index, and `aliases` is mostly an array.
+    **{f"by_{field.lstrip('_')}": Layout({}, [], field) for field in ("owner", "mail", "aliases", "_id")},
 }
 
 
@@ -45,7 +48,11 @@ class Case:
 
     @property
     def spread(self) -> bool:
-        return self.layout == "spread"
+        return self.layout == "spread" or self.has_events
+
+    @property
+    def has_events(self) -> bool:
+        return bool(LAYOUTS[self.layout].field)
 
     @property
     def unique_indexes(self) -> list[Document]:

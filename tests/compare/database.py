@@ -10,6 +10,7 @@ from cases import COLLECTION, LAYOUTS, SESSION, Case, Layout
 from connection import Connection, ServerFailure
 from values import Document, Scalar, long, parse, text
 
+MARKS = "marks"
 REPLY_FIELDS = ("n", "nModified", "upserted", "values", "value", "lastErrorObject")
 
 
@@ -32,19 +33,25 @@ def _duplicate(case: Case, error: Document) -> Document:
 
 
 class Database:
-    def __init__(self, connection: Connection, spread: Callable[[str, list[Document]], None] | None = None) -> None:
+    def __init__(self, connection: Connection, spread: Callable[[str, list[Document], str], None] | None = None) -> None:
         self._connection = connection
         self._spread = spread
         self._session = {"id": Scalar({"$binary": {"base64": base64.b64encode(uuid.uuid4().bytes).decode(), "subType": "04"}})}
         self._numbers = itertools.count(1)
         self._contents: dict[str, _Contents] = {}
+        self._streams: dict[str, Scalar] = {}
 
     def answer(self, case: Case) -> Document:
         """The reply without server details. A write adds how the collection has changed: `removed` ids and `stored` documents."""
         name = case.layout + ("_indexed" if case.indexes else "")
         try:
             self._prepare(name, case)
+            watches = case.writes and case.has_events
+            if watches:
+                self._mark(name)
             answer = self._run_in_session(name, case)
+            if watches:
+                answer["events"] = self._events(name)
             if case.writes:
                 after = self._connection.require(name, {"find": COLLECTION, "batchSize": 100_000})["cursor"]["firstBatch"]
                 answer["removed"] = [document["_id"] for document in _without(case.documents, after)]
@@ -54,6 +61,19 @@ class Database:
         except ServerFailure as failure:
             raise ServerFailure(f"{failure}\nThe case was: {text(vars(case))}") from failure
         return answer
+
+    def _mark(self, name: str) -> None:
+        self._connection.require(name, {"insert": MARKS, "documents": [{}]})
+
+    def _events(self, name: str) -> list[str]:
+        """Kind and key of each change since the last mark, by document. MongoDB also tells some writes that have changed nothing."""
+        self._mark(name)
+        events: list[Document] = []
+        while len(marks := [place for place, event in enumerate(events) if event["ns"]["coll"] == MARKS]) < 2:
+            events += self._connection.require(name, {"getMore": self._streams[name], "collection": "$cmd.aggregate"})["cursor"]["nextBatch"]
+        changes = [event for event in events[marks[0] + 1:marks[1]]
+                   if text(event.get("fullDocumentBeforeChange")) != text(event.get("fullDocument"))]
+        return [f"{event['operationType']} {text(event['documentKey'])}" for event in sorted(changes, key=lambda one: text(one["documentKey"]))]
 
     def _run_in_session(self, name: str, case: Case) -> Document:
         command = dict(case.command)
@@ -109,9 +129,13 @@ class Database:
         require = self._connection.require
         namespace = f"{name}.{COLLECTION}"
         if not layout.key:
-            require(name, {"create": COLLECTION})
-            if layout.borders and self._spread:
-                self._spread(namespace, layout.borders)
+            require(name, {"create": COLLECTION, **({"changeStreamPreAndPostImages": {"enabled": True}} if layout.field else {})})
+            if layout.field:
+                require(name, {"create": MARKS})
+                stage = {"$changeStream": {"fullDocument": "required", "fullDocumentBeforeChange": "required"}}
+                self._streams[name] = require(name, {"aggregate": 1, "pipeline": [stage], "cursor": {}})["cursor"]["id"]
+            if (layout.borders or layout.field) and self._spread:
+                self._spread(namespace, layout.borders, layout.field)
             return
         require("admin", {"balancerStop": 1})
         require("admin", {"shardCollection": namespace, "key": layout.key})

@@ -15,7 +15,7 @@ from cases import COLLECTION, Case
 from connection import Connection
 from generate_queries import Queries
 from promises import promises_of
-from servers import mongodb_uri, terrane_uri
+from servers import local_cluster, mongodb_uri
 from values import Document, Scalar, long, text
 
 WRITES_PER_COLLECTION = 100
@@ -166,15 +166,19 @@ def compare(commands: list[Document], in_transaction: bool, theirs: Watched, our
 
 def run(program: Path, seed: int, count: int) -> int:
     kinds: Counter[str] = Counter()
-    with terrane_uri(program) as our_uri, mongodb_uri(replicas=1) as their_uri, contextlib.ExitStack() as stack:
-        servers = ("Terrane", our_uri), ("MongoDB", their_uri)
+    with local_cluster(program, shards=2) as cluster, mongodb_uri(replicas=1) as their_uri, contextlib.ExitStack() as stack:
+        servers = ("Terrane", cluster.uri), ("MongoDB", their_uri)
         here, there = (stack.enter_context(contextlib.closing(Connection(*server))) for server in servers)
         theirs, unsharded, sharded = Watched(there, "events"), Watched(here, "unsharded"), Watched(here, "sharded")
         here.require("admin", {"shardCollection": f"sharded.{COLLECTION}", "key": {"_id": "hashed"}})
         sharded.events()
+        sides = [unsharded, sharded]
+        for field in "price", "ship.city":  # the writes change them
+            sides.append(spread := Watched(here, f"by_{field.replace('.', '_')}"))
+            cluster.spread(f"{spread.database}.{COLLECTION}", [], field)
         for number in range(-(-count // WRITES_PER_COLLECTION)):
             dice = data.Dice(f"{seed}/{number}")
-            documents, ours = data.documents(dice), sharded if number % 2 else unsharded
+            documents, ours = data.documents(dice), sides[number % len(sides)]
             for side in theirs, ours:
                 side.fill(documents)
             for commands in groups_of(dice, documents):

@@ -3,9 +3,10 @@ import itertools
 from collections.abc import Iterator, Sequence
 
 import generate_data as data
+import generate_owners as owners
 import generate_unique as unique
 import generate_writes as writes
-from cases import COLLECTION, Case
+from cases import COLLECTION, LAYOUTS, Case
 from generate_expressions import safe
 from generate_pipelines import pipeline
 from generate_queries import Queries
@@ -57,9 +58,12 @@ SHARES = {_find: 34, _count: 6, _distinct: 4, _aggregate: 36, writes.update: 13,
 def generate(seed: int, layouts: Sequence[str] = USUAL_LAYOUTS) -> Iterator[Case]:
     for number, layout in enumerate(itertools.cycle(layouts)):
         dice = data.Dice(f"{seed}/{number}")
-        if layout == "spread":
-            indexes = unique.indexes(data.Dice(f"{seed}/indexes/{number // COLLECTIONS_PER_BUILD}"))
+        if layout == "spread" or LAYOUTS[layout].field:
+            turn = number if layout == "spread" else number // len(layouts)
+            indexes = unique.indexes(data.Dice(f"{seed}/indexes/{turn // COLLECTIONS_PER_BUILD}"))
             documents, shares = unique.documents(dice, indexes), SHARES | unique.SHARES
+            if LAYOUTS[layout].field == owners.FIELD:
+                documents, shares = owners.with_owners(dice, documents), shares | owners.SHARES
         else:
             indexes, documents, shares = data.indexes(dice, layout), data.documents(dice), SHARES
         queries = Queries(dice, layout, indexes, documents)

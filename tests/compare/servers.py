@@ -35,9 +35,12 @@ class LocalCluster:
     shards: int
     uri: str
 
-    def spread(self, namespace: str, borders: list[Document]) -> None:
-        """The chunks go to the shards in turn."""
+    def spread(self, namespace: str, borders: list[Document], field: str = "") -> None:
+        """By the hash of the field. Without one, the chunks between the borders go to the shards in turn."""
         self._run("balancer", "off")
+        if field:
+            self._run("collection", "spread", namespace, "--by", field)
+            return
         self._run("collection", "spread", namespace)
         for border in borders:
             self._run("chunk", "split", namespace, "--at", json.dumps(border))
@@ -116,7 +119,7 @@ class MongoDB(contextlib.ExitStack):
         self._databases: dict[tuple[int, int | None], Database] = {}
 
     def answer(self, case: Case) -> Document:
-        shape = (2, 1) if case.sharded else (0, 1 if SESSION in case.command else None)
+        shape = (2, 1) if case.sharded else (0, 1 if SESSION in case.command or case.has_events else None)
         if shape not in self._databases:
             self._databases[shape] = self._start(*shape)
         return self._databases[shape].answer(case)
