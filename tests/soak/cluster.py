@@ -89,10 +89,17 @@ class Cluster:
     def mongo_address(self, proxy: Doc) -> str:
         return (self.directory / str(proxy["name"]) / "mongo-endpoint").read_text().strip()
 
-    def run(self, *words: object) -> subprocess.CompletedProcess[str]:
+    def command(self, *words: object) -> list[str]:
         texts = [json.dumps(word) if isinstance(word, dict) else str(word) for word in words]
-        return subprocess.run([self.terrane, *texts, "--json", "--dir", str(self.directory)], capture_output=True,
-                              text=True, input="", timeout=STUCK_SECONDS, check=False, env=self.environment)
+        return [str(self.terrane), *texts, "--json", "--dir", str(self.directory)]
+
+    def run(self, *words: object) -> subprocess.CompletedProcess[str]:
+        return subprocess.run(self.command(*words), capture_output=True, text=True, input="", timeout=STUCK_SECONDS, check=False,
+                              env=self.environment)
+
+    def try_to_ask(self, *words: object) -> Doc:
+        """Empty if there is no answer."""
+        return dict(json.loads(["{}", *self.run(*words).stdout.splitlines()][-1]))
 
     def ask(self, *words: object) -> Any:
         done = self.run(*words)

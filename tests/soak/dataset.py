@@ -12,7 +12,7 @@ STUCK_SECONDS = 90
 KEYS: list[Doc] = [{"a": 1}, {"a": "hashed"}, {"_id": 1}, {"_id": "hashed"}, {"b": 1, "a": 1}]
 SHARDED = ["accounts", "ledger", "counters", "items", "still", "seats", "expiring", "products", "members", "lists", "rows", "invoices",
            "outbox", "handles"]
-UNSHARDED = ["names", "sums", "report", "log", "users"]
+UNSHARDED = ["names", "sums", "report", "log", "users", "tickets"]
 RACED = ["users", "handles"]  # they have global indexes, and users is spread
 CASELESS = {"locale": "en", "strength": 2}
 MEMBER_SCHEMA = {"required": ["team", "tickets"], "properties": {"rank": {"bsonType": "int", "minimum": 0}}}

@@ -14,10 +14,12 @@ from pathlib import Path
 from random import Random
 
 from cluster import CLOCK_FILE
+from continuous_backup import ContinuousBackup
 from dataset import Doc, STUCK_SECONDS
 from excuses import ONLY_REPLICA
 from operations import Operator
 from run import Run
+from spreads import Spreads
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from machine_faults import (FOREVER_MS, HOUR, SAYS, STATUS_SECONDS, complaints, data_files, flipped_bit, frozen, log_files,  # noqa: E402
@@ -27,14 +29,16 @@ PROXIES, REPLICAS, SHARDS = ("proxy",), ("shard", "metadata"), ("shard",)
 # Each fault, and the roles of its victims.
 ROLES = {"kill": REPLICAS, "partition": REPLICAS, "wipe": REPLICAS, "clock": SHARDS + PROXIES, "power": REPLICAS, "slow-disk": REPLICAS,
          "hanging-sync": REPLICAS, "hanging-read": SHARDS, "damaged-data": SHARDS, "damaged-log": REPLICAS, "frozen": REPLICAS,
-         "wrong-clock": REPLICAS, "one-way": REPLICAS, "kill-proxy": PROXIES, "step-down": PROXIES, "no-metadata": PROXIES}
+         "wrong-clock": REPLICAS, "one-way": REPLICAS, "kill-proxy": PROXIES, "step-down": PROXIES, "no-metadata": PROXIES,
+         "kill-in-spread": REPLICAS}
 FAULTS = list(ROLES)
 NEED_PEERS = set(FAULTS) - {"kill", "partition", "clock", "power", "kill-proxy", "step-down", "no-metadata"}
 
 
 class Faults:
-    def __init__(self, run: Run, operator: Operator) -> None:
-        self.run, self.cluster, self.operator = run, run.cluster, operator
+    def __init__(self, run: Run, operator: Operator, backup: ContinuousBackup) -> None:
+        self.run, self.cluster, self.operator, self.backup = run, run.cluster, operator, backup
+        self.spreads = Spreads(run, operator)
         self.turns: list[str] = []
 
     def step(self, random: Random) -> None:
@@ -44,11 +48,14 @@ class Faults:
         if self.run.stop.wait(random.uniform(0.5, min(10, self.run.options.seconds / 20))):
             return
         kinds = ["backup", *self.run.options.faults]
+        kinds += ["kill-in-spread"] * (len(kinds) // 3 * kinds.count("kill-in-spread"))  # it has many stages
         self.turns = self.turns or random.sample(kinds, len(kinds))
         kind, processes = self.turns.pop(), self.operator.check_alive()
         process = random.choice([one for one in processes if one["role"] in ROLES.get(kind, PROXIES)])
         if kind == "backup":
-            self.run.expect(self.operator.do(kind, "backup", "create", self.operator.archive), "backup", "it failed; see the journal")
+            self.backup.follow()
+        elif kind == "kill-in-spread":
+            self.kill_in_spread(processes, random)
         elif kind == "clock":
             self.jump(process["name"], random.randint(-200, 200))  # change streams and backups allow 500 ms
         elif kind == "step-down":
@@ -83,6 +90,17 @@ class Faults:
             yield
         self.run.disturbed_until = time.monotonic() + 2
         self.run.note(f"{kind} of {process['name']} is over")
+
+    def kill_in_spread(self, processes: list[Doc], random: Random) -> None:
+        victim = self.spreads.leader_to_kill(processes, random)
+        if not victim:
+            return
+        with self.disturbing("kill-in-spread", victim):
+            if not self.spreads.begin_and_kill(victim, processes, random):
+                return
+            time.sleep(random.uniform(0, 2))
+            self.operator.restart(victim["name"])
+        self.spreads.await_switch()
 
     def step_down(self) -> None:
         with self.disturbing("step-down", {"name": "the primary", "role": "proxy"}), self.run.request("step down"):

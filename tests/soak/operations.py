@@ -21,7 +21,6 @@ class Operator:
 
     def __init__(self, run: Run) -> None:
         self.run, self.cluster = run, run.cluster
-        self.archive = run.cluster.directory.parent / "archive"
         self.accepted: Counter[str] = Counter()
         self.name = "accounts"
         self.paused: set[str] = set()

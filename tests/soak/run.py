@@ -22,7 +22,7 @@ from excuses import LastCommand, code_of, excuses_for
 CHECKS = ["bank", "ledger", "counter", "many", "unique", "index", "cursor", "ttl", "output", "stream", "backup",
           "crash", "error", "stuck", "keyless", "missing key", "validator", "special index", "view", "pre-image", "capped",
           "status", "lists", "real time", "rows", "lock", "outbox", "snapshot", "owners", "names",
-          "poller", "sum", "token", "next batch", "large commit"]
+          "poller", "sum", "token", "next batch", "large commit", "tickets"]
 
 
 def difference(seen: Iterable[Any], right: Iterable[Any]) -> str:

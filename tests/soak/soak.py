@@ -14,6 +14,7 @@ import time
 import traceback
 from collections import defaultdict
 from collections.abc import Callable
+from contextlib import ExitStack
 from datetime import datetime, timedelta, timezone
 from functools import partial
 from pathlib import Path
@@ -23,6 +24,7 @@ from typing import Any
 from builds import examine_builds
 from capped import CappedLog
 from cluster import NEED_NETWORK, Cluster
+from continuous_backup import ContinuousBackup
 from dataset import (ACCOUNTS, BALANCE, Doc, Dump, GROUP, GROUPS, INDEXES, KEYS, OPTIONS, RACED, SHARDED, STILL, STUCK_SECONDS,
                      UNSHARDED, key_of, still_document)
 from faults import FAULTS, NEED_PEERS, Faults
@@ -36,10 +38,13 @@ from payments import Invoices, Outbox, report
 from products import Products
 from run import CHECKS, Run
 from stream import Stream
+from tickets import Tickets
 from workloads import Bank, Counters, Items, Unique, read_slowly, write_expiring, write_output
 
 sys.path.append(str(Path(__file__).resolve().parents[1] / "support"))
 from machine_faults import use_own_mounts  # noqa: E402
+
+RESTORES_WITHIN_SPREADS = 10
 
 
 def fill(run: Run, products: Products, log: CappedLog) -> None:
@@ -95,19 +100,41 @@ def bound(step: Callable[[Random], None]) -> Callable[[Random], Callable[[], Non
     return lambda random: partial(step, random)
 
 
+def moment_within(from_ms: int, until_ms: int, random: Random) -> datetime:
+    return datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=random.randint(from_ms, until_ms))
+
+
+def restore_within_spreads(run: Run, cluster: Cluster, archive: Path, stream: Stream, spans: list[tuple[str, int, int]]) -> None:
+    """Each collection must equal the stream up to a moment at which it was being resharded."""
+    random = Random(run.options.seed)
+    chosen = random.sample(spans, min(len(spans), RESTORES_WITHIN_SPREADS))
+    db = cluster.connect()
+    for name, from_ms, until_ms in chosen:
+        moment = moment_within(from_ms, until_ms, random)
+        cluster.ask("restore", archive, "--only", f"t.{name}", "--replace", "--to", moment.isoformat(timespec="milliseconds"))
+        lasting = [[document for document in documents if "expires" not in document]
+                   for documents in (db[name].find(), stream.rebuild(moment)[name].values())]
+        run.expect_same(lasting[0], lasting[1], "backup", f"{name} as of {moment}, within its resharding")
+    db.client.close()
+    print(f"restores from within a resharding: {len(chosen)}")
+
+
 def examine(directory: Path, options: argparse.Namespace) -> Run:
-    with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster:
+    with Cluster(options.terrane, directory / "live", options.replicas, options.faults) as cluster, ExitStack() as ends:
         run = Run(cluster, options)
+        backup, tickets = ContinuousBackup(run), Tickets(run)
+        ends.callback(backup.stop)
         stream, operator, bank, unique, items = Stream(run), Operator(run), Bank(run), Unique(run), Items(run)
         counters = [Counters(run, group, db) for group, db in enumerate([run.db, run.db_without_retries, run.db, run.db_of_set])]
         names = Names(run)
         renewed: set[int] = set()
         products, members, log = Products(run), Members(run), CappedLog(run)
         lists, rows, invoices, outbox = Lists(run), Rows(run), Invoices(run), Outbox(run)
-        faults = Faults(run, operator)
+        faults = Faults(run, operator, backup)
         faults.set_clocks_apart(Random(options.seed))
         fill(run, products, log)
         lists.fill()
+        tickets.fill(Random(options.seed))
         invoices.fill()
         raced = [Owners(run, name, spread=name in UNSHARDED) for name in RACED]
         for owners in raced:
@@ -119,7 +146,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         pre_images = PreImages(run, members)
         members.fill(Random(options.seed))
         declared = options_of(run.db)
-        cluster.ask("backup", "create", operator.archive)
+        backup.follow()
         if run.plant("error"):
             with run.request("planted"):
                 run.db.command("noSuchCommand")
@@ -132,7 +159,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
             (lambda _: stream.read(), 1), (operator.step, 1), (operator.step, 1), (operator.drain, 1), (faults.step, 1),
             (members.step, 2), (lambda _: pre_images.read(), 10), (log.step, 1), (rows.insert, 4), (rows.upsert, 1), (rows.upsert, 1),
             (outbox.step, 2), (partial(report, run), 1), *((owners.audit, 2) for owners in raced),
-            *((idioms.step, 3) for idioms in moments), (large.step, 1)]
+            *((idioms.step, 3) for idioms in moments), (large.step, 1), (tickets.step, 0.5)]
         threads = [run.repeat(f"thread {n}", bound(step), slowness)
                    for n, (step, slowness) in enumerate(steps)]
         threads += [run.repeat(f"racer {n}", unique.racer, 0.2) for n in range(3)]
@@ -152,6 +179,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
                 run.expect(not thread.is_alive(), "stuck", thread.name)
         print(f"requests: {dict(run.done)}\noperator: {dict(operator.accepted)}\n"
               f"excused errors: {dict(run.excused)}; {cores:.2f} cores", flush=True)
+        faults.spreads.print_kills()
         busy_until_ms = int(time.time() * 1000)
 
         operator.finish()
@@ -163,6 +191,7 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         bank.finish(data)
         lists.check(data["lists"].values())
         rows.check(data["rows"].values())
+        tickets.finish(data["tickets"].values())
         outbox.check(stream.events)
         for group in counters:
             group.check([d for d in data["counters"].values() if d["group"] == group.group], "at the end")
@@ -177,20 +206,20 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
         compare(run, stream.rebuild(), data, "stream", f"rebuilt from {len(stream.events)} events")
         if run.plant("backup"):
             run.db.still.delete_one(key_of(6))
-        cluster.ask("backup", "create", operator.archive)
-        bases = cluster.ask("backup", "list", operator.archive)["bases"]
+        backup.stop()
+        cluster.ask("backup", "create", backup.archive)
+        bases = cluster.ask("backup", "list", backup.archive)["bases"]
         operator.check_alive()
         for client in run.clients:
             client.close()
 
     # The last moment must equal the cluster. One from the busy time must equal the stream up to there.
     spans = [(base["from_ms"], min(base["until_ms"], busy_until_ms)) for base in bases if base["finished"]]
-    moment_ms = Random(options.seed).randint(*max(spans, key=lambda span: int(span[1] - span[0])))
-    moment = datetime.fromtimestamp(0, timezone.utc) + timedelta(milliseconds=moment_ms)
+    moment = moment_within(*max(spans, key=lambda span: int(span[1] - span[0])), Random(options.seed))
     restores: dict[str, list[str]] = {"last": [], "earlier": ["--to", moment.isoformat(timespec="milliseconds")]}
     for name, to in restores.items():
         with Cluster(options.terrane, directory / name, 1, []) as cluster:
-            cluster.ask("restore", operator.archive, *to)
+            cluster.ask("restore", backup.archive, *to)
             db = cluster.connect()
             for owners in raced:
                 owners.race.probe(db[owners.collection.name])
@@ -203,6 +232,8 @@ def examine(directory: Path, options: argparse.Namespace) -> Run:
                 run.expect_same(indexes_of(db), indexes, "backup", "restored indexes")
             run.expect_same(options_of(db), declared, "backup", f"options of the {name} restore")
             members.check_schema(db, list(restored["members"].values()), Random(options.seed))
+            if to:
+                restore_within_spreads(run, cluster, backup.archive, stream, faults.spreads.spans)
             db.client.close()
     return run
 

@@ -69,6 +69,8 @@ class Stream:
         new = copy.deepcopy(old)
         for cut in description["truncatedArrays"]:
             del new[cut["field"]][cut["newSize"]:]
+        for field in description["removedFields"]:
+            del new[field]
         for path, value in description["updatedFields"].items():
             field, _, place = path.partition(".")
             if place and isinstance(new[field], dict):
