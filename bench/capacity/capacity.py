@@ -38,7 +38,8 @@ def let_the_balancer_place(cluster: Cluster, meter: CpuMeter) -> dict[str, float
     print(f"The balancer has placed the data in {changed - began:.0f} s:\n\n{cluster.run('collection', 'list')}")
     predictions = {}
     for name in sorted({row.collection() for row in ROWS.values() if row.share}):
-        if found := re.search(r"With the spread, \d+ machines serve ([\d.]+)", " ".join(cluster.run("balancer", "explain", f"app.{name}").split())):
+        explanation = " ".join(cluster.run("balancer", "explain", f"app.{name}").split())
+        if found := re.search(r"With the spread, \d+ machines serve ([\d.]+)", explanation):
             predictions[name] = float(found[1])
     cluster.run("balancer", "off")
     return predictions
@@ -52,7 +53,7 @@ def copy_unsharded(source: Any, target: Any) -> None:
 
 def gain_of(meter: CpuMeter, name: str, row: Row, rounds: int) -> float:
     costs = [[meter.measure(database, [row.make() for _ in range(row.requests)]) for database in ("whole", "app")] for _ in range(rounds)]
-    whole, placed = (Cost(*map(statistics.median, zip(*of_database))) for of_database in zip(*costs))
+    whole, placed = (Cost._make(statistics.median(figures) for figures in zip(*of_database)) for of_database in zip(*costs))
     gain = whole.microseconds / placed.busiest_machine
     print(f"| {name} | {whole.microseconds:.0f} | {placed.microseconds:.0f} | {placed.shard_requests:.1f} | {placed.busiest_share:.0%} "
           f"| {gain:.1f} | {whole.microseconds / whole.busiest_machine:.1f} |", flush=True)
@@ -68,7 +69,8 @@ def measure(cluster: Cluster, shards: int, rounds: int) -> list[str]:
     predictions = let_the_balancer_place(cluster, meter)
     copy_unsharded(client.app, client.whole)
     meter.learn_idle_rates()
-    print("| request | µs, unsharded | µs, as placed | shard requests | busiest shard | gain | gain without spreads |\n|---|" + "--:|" * 6)
+    print("| request | µs, unsharded | µs, as placed | shard requests | busiest shard | gain | gain without spreads |")
+    print("|---|" + "--:|" * 6)
     misses = [f"{name} gains less than 1" for name, row in ROWS.items()
               if gain_of(meter, name, row, rounds) < 1 and (row.share or row.make is pop_job)]
     if gain_of(meter, "mix", mix(), rounds) < shards / 2:

@@ -70,10 +70,12 @@ class Database:
         self._mark(name)
         events: list[Document] = []
         while len(marks := [place for place, event in enumerate(events) if event["ns"]["coll"] == MARKS]) < 2:
-            events += self._connection.require(name, {"getMore": self._streams[name], "collection": "$cmd.aggregate"})["cursor"]["nextBatch"]
+            more = {"getMore": self._streams[name], "collection": "$cmd.aggregate"}
+            events += self._connection.require(name, more)["cursor"]["nextBatch"]
         changes = [event for event in events[marks[0] + 1:marks[1]]
                    if text(event.get("fullDocumentBeforeChange")) != text(event.get("fullDocument"))]
-        return [f"{event['operationType']} {text(event['documentKey'])}" for event in sorted(changes, key=lambda one: text(one["documentKey"]))]
+        changes.sort(key=lambda event: text(event["documentKey"]))
+        return [f"{event['operationType']} {text(event['documentKey'])}" for event in changes]
 
     def _run_in_session(self, name: str, case: Case) -> Document:
         command = dict(case.command)

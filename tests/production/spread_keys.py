@@ -27,8 +27,8 @@ def start(site: Site, field: str = "") -> tuple[Cluster, Any]:
         collection.create_index([("state", 1), ("at", -1)])
         collection.create_index("rare", sparse=True)
         collection.create_index("place", unique=True)
-        collection.insert_many({"_id": n, "user": n % 30, "state": n % 2, "at": n % 5, "place": n, "n": 0, **({"rare": 1} if n % 9 == 0 else {})}
-                               for n in random.sample(range(DOCUMENTS), DOCUMENTS))
+        collection.insert_many({"_id": n, "user": n % 30, "state": n % 2, "at": n % 5, "place": n, "n": 0}
+                               | ({"rare": 1} if n % 9 == 0 else {}) for n in random.sample(range(DOCUMENTS), DOCUMENTS))
     if field:
         cluster.run("collection", "spread", "app.t", "--by", field)
     return cluster, app
@@ -47,13 +47,15 @@ def keep_the_order(site: Site) -> None:
     cluster, app = start(site)
     join = {"from": "plain", "localField": "at", "foreignField": "at", "as": "others"}
     requests: list[Callable[[Any], Any]] = [
-        lambda t: list(t.find(batch_size=7)), lambda t: list(t.find({"n": 0}, skip=70, limit=5)), lambda t: t.find_one({"user": {"$gt": 7}}),
-        lambda t: list(t.find({"state": 1})), lambda t: list(t.find({"state": 1, "at": 3}, batch_size=4)),
+        lambda t: list(t.find(batch_size=7)), lambda t: list(t.find({"n": 0}, skip=70, limit=5)),
+        lambda t: t.find_one({"user": {"$gt": 7}}), lambda t: list(t.find({"state": 1})),
+        lambda t: list(t.find({"state": 1, "at": 3}, batch_size=4)),
         lambda t: list(t.find({"user": {"$in": [4, 9]}})), lambda t: list(t.find({"user": 4})),
         lambda t: list(t.find({"_id": {"$gt": 290}})), lambda t: list(t.find({"_id": {"$in": [9, 7, 200]}})),
         lambda t: list(t.find({"state": 0}, sort=[("at", 1)], limit=40)), lambda t: list(t.find(sort=[("user", -1)], limit=25)),
         lambda t: list(t.find(sort=[("$natural", -1)], limit=3)), lambda t: list(t.find(hint=[("$natural", 1)], limit=3)),
-        lambda t: list(t.find({"_id": {"$lt": 50}}, hint="rare_1")), lambda t: [list(one) for one in t.find({"state": 1}, {"at": 1, "state": 1})],
+        lambda t: list(t.find({"_id": {"$lt": 50}}, hint="rare_1")),
+        lambda t: [list(one) for one in t.find({"state": 1}, {"at": 1, "state": 1})],
         lambda t: list(t.find(hint="state_1_at_-1", min={"state": 0, "at": 3}, max={"state": 0, "at": 1})),
         lambda t: list(t.aggregate([{"$set": {"m": 1}}, {"$skip": 5}, {"$limit": 9}])),
         lambda t: list(t.aggregate([{"$group": {"_id": "$at", "all": {"$push": "$_id"}}}, {"$sort": {"_id": 1}}])),
@@ -103,7 +105,8 @@ def change_the_field(site: Site) -> None:
 
     more = {"$inc": {"user": 1, "n": 1}}
     writes: list[Callable[[Any], Any]] = [
-        lambda t: t.update_one({"_id": 1}, more).modified_count, lambda t: t.update_one({"user": 3}, {"$unset": {"user": 1}}).modified_count,
+        lambda t: t.update_one({"_id": 1}, more).modified_count,
+        lambda t: t.update_one({"user": 3}, {"$unset": {"user": 1}}).modified_count,
         lambda t: t.replace_one({"_id": 4}, {"place": 4}).modified_count, lambda t: list(t.find({"user": None})),
         lambda t: t.update_many({"n": {"$gte": 0}}, more).modified_count,
         lambda t: in_transaction(t, lambda session: t.update_many({"_id": {"$lt": 60}}, more, session=session).modified_count),
@@ -121,7 +124,8 @@ def change_the_field(site: Site) -> None:
     def events_of(stream: Any) -> list[Any]:
         events = itertools.takewhile(lambda event: event["documentKey"]["_id"] != "end", stream)
         parts = "operationType", "documentKey", "updateDescription", "fullDocument", "fullDocumentBeforeChange"
-        return sorted(([event.get(part) for part in parts] for event in events), key=lambda event: event[1]["_id"])
+        shown: list[Any] = [[event.get(part) for part in parts] for event in events]
+        return sorted(shown, key=lambda event: int(event[1]["_id"]))
 
     for seen, right in itertools.zip_longest(*map(events_of, streams)):
         assert seen == right, (seen, right)
@@ -195,7 +199,8 @@ def restore_each_key(site: Site) -> None:
     assert contents(target) == contents(source) and kinds_of(target) == kinds_of(source), (kinds_of(target), kinds_of(source))
     restored = target.mongo().app
     assert restored.t.find_one({"user": 77})["_id"] == 1
-    for collection, document in (restored.t, {"_id": 2, "place": -1}), (restored.plain, {"_id": 2, "place": -1}), (restored.names, {"_id": "ID7"}):
+    second = {"_id": 2, "place": -1}
+    for collection, document in (restored.t, second), (restored.plain, second), (restored.names, {"_id": "ID7"}):
         try:
             collection.insert_one(document)
         except DuplicateKeyError:

@@ -48,7 +48,8 @@ class Spreads:
         status = self.cluster.try_to_ask("status")
         leaders = [node["endpoint"] for node in status.get("metadata", []) if node["leader"]]
         leaders += [shard["leader_endpoint"] for shard in status.get("shards", [])]
-        return random.choice([one for one in processes if one["role"] == self.turn[0] and one["endpoint"] in leaders] or [None])
+        candidates = [one for one in processes if one["role"] == self.turn[0] and one["endpoint"] in leaders]
+        return random.choice(candidates) if candidates else None
 
     def begin_and_kill(self, victim: Doc, processes: list[Doc], random: Random) -> bool:
         """False: the cluster has refused the resharding, and the victim lives."""

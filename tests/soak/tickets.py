@@ -45,12 +45,13 @@ class Tickets:
             with self.run.request("read tickets"):
                 if self.run.plant("tickets"):
                     self.collection.insert_one({"_id": -1, "owner": owner})
-                self.check(self.collection.find({"owner": owner}), (one for one in self.model.values() if owner in owners_of(one)), f"of {owner}")
+                owned = [ticket for ticket in self.model.values() if owner in owners_of(ticket)]
+                self.check(self.collection.find({"owner": owner}), owned, f"of {owner}")
 
     def reassign(self, random: Random) -> None:
         number = random.randrange(TICKETS)
         owner = random.choices([random.randrange(OWNERS), None, random.sample(range(OWNERS), 2)], [100, 10, 1])[0]
-        change = {"$unset": {"owner": 1}} if owner is None else {"$set": {"owner": owner}}
+        change: Doc = {"$unset": {"owner": 1}} if owner is None else {"$set": {"owner": owner}}
         changed = self.collection.update_one({"_id": number}, change | {"$inc": {"n": 1}}).modified_count
         self.run.expect(changed == (number in self.model), "tickets", f"an update of {number} has changed {changed}")
         if ticket := self.model.get(number):

@@ -1,6 +1,7 @@
 #include "metadata/placement/survey.h"
 
 #include <algorithm>
+#include <functional>
 #include <set>
 #include <thread>
 
@@ -241,10 +242,8 @@ class Surveyor::Reader {
                                            : key == survey_.load_keys.end() || IsKeyWithTime(record, key->second) ||
                                                  snapshot_.chunks[last].shape == balancer::Shape::kWandering;
     const workload::SpreadCircumstances circumstances{usable_shards_, present_shards, ascends};
-    FieldSamples& samples = surveyor_.samples_;
-    const auto values_of = [&](const std::string& field) {
-      return samples.ValuesOf(surveyor_.node_, record.id(), field);
-    };
+    const auto values_of =
+        std::bind_front(&FieldSamples::ValuesOf, &surveyor_.samples_, std::ref(surveyor_.node_), record.id());
     const auto best = surveyor_.node_.CheckLevel(kVersion03Level).ok()
                           ? workload::PredictBestSpread(record, queries, circumstances, values_of)
                           : workload::PredictSpread(record, queries, circumstances);
