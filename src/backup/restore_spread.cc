@@ -28,7 +28,8 @@ absl::Status AllowRestoredArrays(client::Client& client, const v1::Collection& s
   const auto pattern = document::ShardKeyPattern::Parse(saved.shard_key());
   if (!pattern.ok() || !pattern->is_spread_by_field()) return absl::OkStatus();
   // Arrays have the smallest keys.
-  TERRANE_ASSIGN_OR_RETURN(const auto first, client.Find(saved.name(), {.limit = 1, .ordered = true})->Next());
+  TERRANE_ASSIGN_OR_RETURN(const auto first,
+                           client.Find(saved.name(), {.limit = 1, .ordered = true, .hint = "$natural"})->Next());
   if (!first || !pattern->EncodeWithNulls(*first).value_or("").starts_with(document::kHashOfArrays))
     return absl::OkStatus();
   v1::ConfigureCollectionRequest request;

@@ -17,7 +17,9 @@ namespace terrane::proxy {
 namespace {
 
 void ChooseOrder(const OpenCollection& collection, const std::string& token, Query* query) {
-  query->needs_order_of_ids = query->sort.empty() && query->follows_keys && LacksNaturalOrder(collection, query->keys);
+  // With `ordered` and without an index, a restore asks for the order in which the shards store the documents.
+  const bool wants_stored_order = !query->follows_keys && query->hint == "$natural";
+  query->needs_order_of_ids = query->sort.empty() && !wants_stored_order && LacksNaturalOrder(collection, query->keys);
   if (query->sort.empty() && !token.empty()) {
     query->is_sorted = (query->options.in_index_order() || collection.pattern.is_spread()) && IsSortedToken(token);
   } else if (query->sort.empty() && HintsOrder(query->options)) {

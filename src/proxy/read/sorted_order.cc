@@ -84,6 +84,7 @@ class SortedOrder final : public WalkOrder {
   bool NeedsWaitingParts(const SortedPlaceView& place) const {
     return !next_keys_.empty() && !by_key_->Precedes(place.shard_key, next_keys_);
   }
+  bool HasGiven(const SortedPlaceView& place, const std::optional<SortedPlaceView>& last_of_page) const;
   void EndSkip();
   void Reach(const SortedPlaceView& place, WalkPage* page);
   void BeginRound();
@@ -272,6 +273,13 @@ void SortedOrder::Reach(const SortedPlaceView& place, WalkPage* page) {
   page->skip_after_token = skip_;
 }
 
+// In a spread by a field, each order ends with `_id`. A document whose field changes keeps that place, but gets another key.
+bool SortedOrder::HasGiven(const SortedPlaceView& place, const std::optional<SortedPlaceView>& last_of_page) const {
+  if (!context_.collection->pattern.is_spread_by_field()) return false;
+  if (last_of_page) return place.id == last_of_page->id && place.fields == last_of_page->fields;
+  return last_ && place.id == last_->key().id() && place.fields == last_->fields();
+}
+
 // Takes the next documents, as far as they are known.
 WalkPage SortedOrder::Merge(const Room& room) {
   WalkPage page{.skips = skip_ > 0};
@@ -300,11 +308,12 @@ WalkPage SortedOrder::Merge(const Room& room) {
     if (page.is_full) break;
     std::ranges::pop_heap(heap, later);
     SortedPart& part = *heap.back();
+    const bool is_new = !HasGiven(part.documents.first_place(), last);
     last = part.documents.first_place();
-    const bool ends_skip = skip_ == 1;
-    if (skip_ > 0) {
+    const bool ends_skip = is_new && skip_ == 1;
+    if (is_new && skip_ > 0) {
       --skip_;
-    } else {
+    } else if (is_new) {
       page.documents.Add(part.documents.first());
       page.is_last = limit_ > 0 && --limit_ == 0;
     }
