@@ -41,6 +41,22 @@ absl::StatusOr<bool> OfferNextMatch(ShardSearch& search, const document::SortOrd
   return true;
 }
 
+// The proxy compares the matches of several shards by their sort keys. So this adds how the search has ordered its ties.
+absl::Status AddTiesToSortKey(ShardSearch& search, v1::ShardFindFirstResponse* page) {
+  const search::Plans& plans = search.plans();
+  const auto& sort = plans.query.sort.parts();
+  if (std::ranges::mismatch(sort, plans.order.fields.parts()).in1 != sort.end()) return absl::OkStatus();
+  TERRANE_ASSIGN_OR_RETURN(const std::string_view document, search.Document());
+  const auto sort_key = [&]() -> absl::StatusOr<std::string> {
+    return document::SortKeyOf(plans.query.filter, plans.order.fields, document);
+  };
+  TERRANE_ASSIGN_OR_RETURN(*page->mutable_sort_key(), document::Metered(sort_key));
+  if (!plans.order.descending_keys) return absl::OkStatus();
+  for (const char byte : page->first().shard_key() + page->first().id())
+    page->mutable_sort_key()->push_back(static_cast<char>(~byte));
+  return absl::OkStatus();
+}
+
 // False: no index helps with the order, or one page was not enough.
 absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, SearchRequest request,
                                       v1::ShardFindFirstResponse* page) {
@@ -50,6 +66,7 @@ absl::StatusOr<bool> FindFirstByIndex(const Core& core, const CallState& call, S
   const auto sorts_all = [](const search::Plan& plan) { return plan.sorts && plan.sorted_parts == 0; };
   if (std::ranges::all_of(sorted->plans().candidates, sorts_all)) return false;
   TERRANE_ASSIGN_OR_RETURN(const bool found, OfferNextMatch(*sorted, sorted->plans().query.sort, page));
+  if (found) TERRANE_RETURN_IF_ERROR(AddTiesToSortKey(*sorted, page));
   sorted->ReportWork(page->mutable_work());
   return found || sorted->done();
 }

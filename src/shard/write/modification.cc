@@ -97,7 +97,8 @@ absl::Status Modification::ParseUpdate(const v1::WriteStatement& statement) {
 }
 
 bool Modification::HasPlace(std::string_view document, std::string_view place) const {
-  return place.empty() || document::SortKeyOf(filter_, order_, document) == place;
+  // A place may end with what decides ties.
+  return place.empty() || place.starts_with(document::SortKeyOf(filter_, order_, document));
 }
 
 void Modification::FillTimestamps(std::string* bson) const {
