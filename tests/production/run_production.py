@@ -273,6 +273,7 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "SpreadByAHashKeepsTheOrder": spread_keys.keep_the_order,
     "SpreadByAHashDividesAscendingIds": spread_keys.divide_ascending_ids,
     "SpreadByAFieldLetsItChange": spread_keys.change_the_field,
+    "SpreadByAFieldKeepsThePlaceOfACursor": spread_keys.meet_each_document_once,
     "SpreadByAFieldShowsUpdatesToTheCli": spread_keys.show_a_key_change_to_the_cli,
     "SpreadByAFieldFindsTheFirstArray": spread_keys.find_the_first_array,
     "SpreadByAFieldCanBeCancelled": spread_keys.cancel_a_spread,

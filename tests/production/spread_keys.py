@@ -1,5 +1,6 @@
 """A collection that is spread by a hash answers as an unsharded one does."""
 import itertools
+import json
 import os
 import random
 import signal
@@ -34,8 +35,9 @@ def start(site: Site, field: str = "") -> tuple[Cluster, Any]:
     return cluster, app
 
 
-def shards_asked(cluster: Cluster, work: Callable[[], Any]) -> int:
-    return sum(grown > 0 for grown in growth_of(cluster, "terrane_shard_reads_total", work))
+def check_asks_one_shard(cluster: Cluster, work: Callable[[], Any]) -> None:
+    """The sweep of entries that follows a resharding reads too."""
+    wait_until(lambda: sum(grown > 0 for grown in growth_of(cluster, "terrane_shard_reads_total", work)) == 1, "it asks one shard")
 
 
 def in_transaction(collection: Any, work: Callable[[Any], Any]) -> Any:
@@ -62,6 +64,8 @@ def keep_the_order(site: Site) -> None:
         lambda t: list(app.plain.aggregate([{"$limit": 2}, {"$lookup": join | {"from": t.name}}])),
         lambda t: t.find_one_and_update({"user": {"$gt": 3}, "n": 0}, {"$inc": {"n": 1}}, return_document=ReturnDocument.AFTER),
         lambda t: t.find_one_and_update({"state": 1, "n": 0}, {"$inc": {"n": 1}}, sort=[("at", -1)]),
+        lambda t: [t.find_one_and_delete({"state": 1}, sort=[("state", -1)]) for _ in range(4)],
+        lambda t: [t.find_one_and_delete({"state": 0}, sort=[("at", 1)]) for _ in range(4)],
         lambda t: t.find_one_and_delete({"state": 0, "at": 2}), lambda t: t.delete_one({}).deleted_count,
         lambda t: t.update_many({"_id": {"$lt": 20}}, {"$inc": {"place": -1}}).modified_count, lambda t: list(t.find()),
         lambda t: t.index_information()]
@@ -79,9 +83,11 @@ def divide_ascending_ids(site: Site) -> None:
     before = documents_by_shard(cluster, "app.t")
     app.t.insert_many({"_id": n, "place": n} for n in range(DOCUMENTS, DOCUMENTS + 900))
     assert unevenness(documents_by_shard(cluster, "app.t") - before, 3) < 0.25
-    assert shards_asked(cluster, lambda: app.t.find_one({"_id": 7})) == 1
+    check_asks_one_shard(cluster, lambda: app.t.find_one({"_id": 7}))
     assert "spread by the hash of _id" in cluster.run("collection", "list")
     site.refused("--by", "collection", "spread", "app.t", "--by", "a..b", "--dir", "cluster")
+    site.refused("--by", "collection", "spread", "app.t", "--by", "", "--dir", "cluster")
+    site.refused("has the field 'usr'", "collection", "spread", "app.t", "--by", "usr", "--dir", "cluster")
     site.refused("hashed", "collection", "create", "app.u", "--shard-key", '{"_id": "spread"}', "--dir", "cluster")
     site.refused("needs the index", "index", "drop", "app.t", "_id_", "--dir", "cluster")
     app.client.admin.command("shardCollection", "app.t", key={"_id": 1})
@@ -132,6 +138,20 @@ def change_the_field(site: Site) -> None:
     cluster.run("verify", "app.t")
 
 
+def meet_each_document_once(site: Site) -> None:
+    _, app = start(site, "user")
+    readers: list[Callable[[], Any]] = [
+        lambda: app.t.find({"_id": {"$lt": 40}}, batch_size=2), lambda: app.t.find(sort=[("_id", -1)], limit=40, batch_size=3),
+        lambda: app.t.find({"state": {"$lt": 2}}, sort=[("state", 1)], skip=1, limit=40, batch_size=5),
+        lambda: app.t.aggregate([{"$limit": 40}], batchSize=2)]
+    for number, read in enumerate(readers):
+        right, seen = [one["_id"] for one in read()], []
+        for document in read():
+            seen.append(document["_id"])
+            app.t.update_one({"_id": document["_id"]}, {"$inc": {"user": 17}})
+        assert seen == right, (number, seen)
+
+
 def show_a_key_change_to_the_cli(site: Site) -> None:
     cluster, app = start(site, "user")
     with app.t.watch() as stream:
@@ -142,13 +162,18 @@ def show_a_key_change_to_the_cli(site: Site) -> None:
     cluster.run("update", "app.t", '{"user": 2}', '{"$inc": {"user": 200}}', "--multi")
     events = cluster.run("watch", "app.t", "--resume-after", token, "--limit", "16")
     assert events.count('"update"') == 16 and events.count('"updatedFields"') == 16, events
+    (site.work / "new.ndjson").write_text('{"_id": 1, "user": 777, "place": 1}\n')
+    cluster.run("import", "--collection", "app.t", "new.ndjson", "--mode", "upsert")
+    assert app.t.find_one({"_id": 1})["user"] == 777
+    assert [json.loads(line)["_id"] for line in cluster.run("find", "app.t", "{}", "--ordered", "--limit", "9").splitlines()] == [*range(9)]
 
 
 def find_the_first_array(site: Site) -> None:
     """The proxy p2 cannot hear that there are arrays now, so the shards must stop its searches."""
     cluster, app = start(site, "user")
     slow = cluster.mongo(proxy="p2").app.t
-    assert slow.count_documents({"user": 4}) == 10 and shards_asked(cluster, lambda: list(app.t.find({"user": 4}))) == 1
+    assert slow.count_documents({"user": 4}) == 10
+    check_asks_one_shard(cluster, lambda: list(app.t.find({"user": 4})))
     numbers = itertools.count()
 
     def count_all() -> None:
@@ -165,7 +190,8 @@ def find_the_first_array(site: Site) -> None:
     assert app.t.distinct("n") == [next(numbers)]
     # The next key finds its arrays at the switch, and a key without any asks one shard again.
     cluster.run("collection", "spread", "app.t", "--by", "at")
-    assert {shards_asked(cluster, lambda: app.t.count_documents({"at": at})) for at in range(5)} == {1}
+    for at in range(5):
+        check_asks_one_shard(cluster, lambda: app.t.count_documents({"at": at}))
     cluster.run("collection", "spread", "app.t", "--by", "user")
     assert slow.count_documents({"user": 5}) == 11
 

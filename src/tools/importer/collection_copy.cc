@@ -13,6 +13,7 @@
 #include "document/extended_json.h"
 #include "tools/importer/comparison.h"
 #include "tools/importer/source_schema.h"
+#include "tools/importer/visible_key.h"
 
 namespace terrane::tools {
 namespace {
@@ -179,8 +180,7 @@ class CollectionCopy {
 
   absl::Status UseShardKeyOf(const v1::Collection& collection) {
     has_collation_ = collection.options().has_collation();
-    if (collection.shard_key().empty() || collection.options().has_capped_bytes()) return absl::OkStatus();
-    TERRANE_ASSIGN_OR_RETURN(shard_key_, document::ShardKeyPattern::Parse(collection.shard_key()));
+    TERRANE_ASSIGN_OR_RETURN(shard_key_, VisibleKeyOf(collection));
     return absl::OkStatus();
   }
 

@@ -4,6 +4,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/polling.h"
 #include "common/runtime/process.h"
+#include "document/builder.h"
 #include "document/shard_key.h"
 #include "terrane/v1/placement.pb.h"
 #include "tools/cli_command.h"
@@ -29,11 +30,30 @@ struct BalancerSetOptions {
   int chunk_mb = -1;
 };
 
+// A misspelt field would put all documents on one hash, after a copy of them all.
+absl::Status CheckDocumentsHave(client::Client& client, const SpreadOptions& options) {
+  using document::Builder;
+  constexpr int kSampled = 1000, kFewestSampled = 20;
+  const std::string type = Builder().Append("_id", Builder().Append("$type", "$" + options.field)).Finish();
+  const auto cursor =
+      client.Aggregate(options.name, document::ArrayBuilder()
+                                         .Add(Builder().Append("$sample", Builder().Append("size", kSampled)))
+                                         .Add(Builder().AppendDocument("$project", type))
+                                         .Finish());
+  int sampled = 0;
+  for (auto next = cursor->Next(); next.ok() && *next; next = cursor->Next(), ++sampled) {
+    if (document::FindDirect(**next, "_id").value_or(document::ValueView()).AsString() != "missing")
+      return absl::OkStatus();
+  }
+  if (sampled < kFewestSampled) return absl::OkStatus();
+  return InvalidArgument("--by: none of ", sampled, " sampled documents has the field '", EscapeControls(options.field),
+                         "'");
+}
+
 absl::StatusOr<int> SpreadCollection(Cli& cli, const SpreadOptions& options) {
   if (options.by_ranges && !options.field.empty()) return InvalidArgument("give only one of --by and --by-ranges");
-  if (!options.field.empty())
-    TERRANE_RETURN_IF_ERROR(Annotate(document::ShardKeyPattern::OfSpread(options.field).status(), "--by"));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  if (!options.field.empty()) TERRANE_RETURN_IF_ERROR(CheckDocumentsHave(*client, options));
   v1::SpreadCollectionRequest request;
   request.set_field(options.field);
   request.set_by_ranges(options.by_ranges);
@@ -70,7 +90,8 @@ absl::StatusOr<int> SpreadCollection(Cli& cli, const SpreadOptions& options) {
     TERRANE_RETURN_IF_ERROR(client->Administer(request, &response, cli.Call()));
   }
   if (cli.json) cli.Line(ToJson(response));
-  if (!cli.json && !options.dry_run) cli.Line("its chunks can be split and moved now");
+  if (!cli.json && !options.dry_run && !document::IsKeyOfSpread(collection.shard_key()))
+    cli.Line("its chunks can be split and moved now");
   return kExitOk;
 }
 
@@ -112,7 +133,11 @@ void AddSpreadCommand(Command& collection, Cli& cli) {
   command.Example("terrane collection spread app.users --dry-run");
   command.Example("terrane collection spread app.orders --by user");
   command.Add("collection", &options->name, kCollectionHelp).Required();
-  command.Add("--by", &options->field, "Copy it to chunks by the hash of this field, which may be _id").Type("FIELD");
+  command.Add("--by", "FIELD", "Copy it to chunks by the hash of this field, which may be _id",
+              [options](const std::string& field) {
+                options->field = field;
+                return document::ShardKeyPattern::OfSpread(field).status();
+              });
   command.Add("--by-ranges", &options->by_ranges, "Copy a collection that is spread by a hash back to ranges of _id");
   command.Add("--dry-run", &options->dry_run, "Only show what it would cost today's requests");
   command.Add("--background", &options->background, "Do not wait until it is spread");

@@ -11,6 +11,7 @@
 #include "tools/commands/data/cli_import_from.h"
 #include "tools/importer/importer.h"
 #include "tools/importer/rejected_file.h"
+#include "tools/importer/visible_key.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/repeat_command.h"
@@ -119,7 +120,7 @@ absl::StatusOr<document::ShardKeyPattern> OpenCollection(Cli& cli, client::Clien
   }
   TERRANE_RETURN_IF_ERROR(info.status());
   *has_collation = info->collection().options().has_collation();
-  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, PatternOf(info->collection()));
+  TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern pattern, VisibleKeyOf(info->collection()));
   if (!arguments.shard_key.empty()) {
     TERRANE_ASSIGN_OR_RETURN(const document::ShardKeyPattern wanted, ParseShardKey(arguments.shard_key));
     if (wanted.spec() != pattern.spec()) {

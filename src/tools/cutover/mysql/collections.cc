@@ -49,7 +49,7 @@ absl::StatusOr<std::map<std::string, int64_t>> CollectionIds(client::Client& ter
     const auto is_it = [&](const relational::Shape& shape) { return shape.collection == collection.name(); };
     if (std::none_of(model.shapes.begin(), model.shapes.end(), is_it)) continue;
     for (const document::Field& field : document::Fields(collection.shard_key())) {
-      if (field.name != "_id")
+      if (field.name != "_id" && !collection.spread())
         return FailedPrecondition(
             collection.name(), " is sharded by ", field.name,
             R"(, but rows are found by their key. Create it with --shard-key '{"_id": "hashed"}')");
