@@ -197,6 +197,22 @@ absl::StatusOr<NodePtr> ParseElemMatch(std::string_view path, ValueView operand)
   return node;
 }
 
+bool IsOperatorOfField(std::string_view name) {
+  constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
+                                            "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
+                                            "$regex", "$size", "$all", "$elemMatch"};
+  return IsBitOperator(name) || std::ranges::contains(kOfFields, name);
+}
+
+// As in MongoDB, an object that begins with another name is a value, also if that name has a $.
+bool IsOperatorInAll(ValueView value) {
+  constexpr std::string_view kOthers[] = {"$options",   "$near",   "$nearSphere",   "$geoNear",
+                                          "$geoWithin", "$within", "$geoIntersects"};
+  if (!HoldsOperators(value)) return false;
+  const std::string_view name = Fields(value.AsDocument()).begin()->name;
+  return IsOperatorOfField(name) || std::ranges::contains(kOthers, name);
+}
+
 absl::StatusOr<NodePtr> ParseAll(std::string_view path, ValueView operand) {
   if (operand.type() != Type::kArray) return Wrong(path, "$all", "needs an array: ", TypeOf(operand));
   NodePtr all = MakeNode(Kind::kAnd, path);
@@ -204,7 +220,7 @@ absl::StatusOr<NodePtr> ParseAll(std::string_view path, ValueView operand) {
     absl::StatusOr<NodePtr> child = MakeNode(Kind::kEqual, path, field.value);
     if (field.value.type() == Type::kRegex) {
       child = MakeRegexNode(path, field.value.RegexPattern(), field.value.RegexOptions());
-    } else if (HoldsOperators(field.value)) {
+    } else if (IsOperatorInAll(field.value)) {
       Fields operators(field.value.AsDocument());
       auto op = operators.begin();
       if (op->name != "$elemMatch" || ++operators.begin() != operators.end()) {
@@ -415,11 +431,7 @@ absl::StatusOr<NodePtr> ParseOuterOperator(const Field& field, const Expressions
   if (field.name == "$jsonSchema") return ParseSchemaOperator(field.value);
   if (field.name == kCollationOperator)
     return InvalidArgument("filter operator $collation must be at the top level, once");
-  constexpr std::string_view kOfFields[] = {"$not",   "$eq",   "$ne",  "$gt",       "$gte",    "$lt",
-                                            "$lte",   "$in",   "$nin", "$mod",      "$exists", "$type",
-                                            "$regex", "$size", "$all", "$elemMatch"};
-  if (IsBitOperator(field.name) ||
-      std::find(std::begin(kOfFields), std::end(kOfFields), field.name) != std::end(kOfFields)) {
+  if (IsOperatorOfField(field.name)) {
     return InvalidArgument("filter operator ", field.name, " needs a field: {\"FIELD\": {\"", field.name, "\": ..}}");
   }
   if (field.name == "$where")

@@ -380,6 +380,7 @@ TEST(FilterTest, ArrayOperators) {
       {R"({"a": [1, 2]})", R"({"a": {"$all": [1, 3]}})", false},
       {R"({"a": 1})", R"({"a": {"$all": [1]}})", true},
       {R"({"a": [1]})", R"({"a": {"$all": []}})", false},
+      {R"({"a": [1]})", R"({"a": {"$all": [{"$unknown": 1}]}})", false},
       {R"({"a": ["xay", 1]})", R"({"a": {"$all": [1, {"$regularExpression": {"pattern": "a", "options": ""}}]}})",
        true},
       {R"({"a": [{"b": 1}, {"b": 2}]})", R"({"a": {"$all": [{"$elemMatch": {"b": 1}}, {"$elemMatch": {"b": 2}}]}})",
