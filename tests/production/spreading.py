@@ -164,7 +164,7 @@ def spreads_a_collection_by_hand(site: Site) -> None:
     for number in range(100, 120):
         app.users.insert_one({"_id": number, "email": number})
         explanation = cluster.run("balancer", "explain", "app.users")
-    assert "takes all inserts" in explanation and "terrane collection reshard app.users" in explanation, explanation
+    assert "takes all inserts" in explanation and "terrane collection spread app.users --by _id" in explanation, explanation
 
     cluster.run("balancer", "set", "app.users", "--merge", "off")
     assert "merging off; chunks up to 64" in cluster.run("balancer", "set", "app.users", "--chunk-mb", "64")
