@@ -84,7 +84,7 @@ class Growth {
     return absl::OkStatus();
   }
 
-  // A sign-up, another with an email that is taken, and a login.
+  // A sign-up, another with an email that is taken, and many logins. For sign-ups alone, a spread would not pay.
   absl::Status Visit(Random& random) {
     const int64_t known = random.Between(0, users_ - 1);
     TERRANE_ASSIGN_OR_RETURN(const client::InsertResult first,
@@ -96,9 +96,15 @@ class Growth {
                              client_->Insert(kUsers, {UserDocument(-users_, EmailOf(known))}));
     if (second.errors.empty() || second.errors[0].code() != static_cast<int>(absl::StatusCode::kAlreadyExists))
       problems_.WrongRead(EmailOf(known) + " was not refused as a duplicate");
+    constexpr int kLoginsForSignUp = 60;
+    for (int i = 0; i < kLoginsForSignUp; ++i) TERRANE_RETURN_IF_ERROR(LogIn(random.Between(0, users_ - 1)));
+    return absl::OkStatus();
+  }
+
+  absl::Status LogIn(int64_t user) {
     TERRANE_ASSIGN_OR_RETURN(const auto found,
-                             client_->FindOne(kUsers, document::Builder().Append("email", EmailOf(known)).Finish()));
-    if (found != UserDocument(known, EmailOf(known))) problems_.WrongRead(EmailOf(known) + " cannot log in");
+                             client_->FindOne(kUsers, document::Builder().Append("email", EmailOf(user)).Finish()));
+    if (found != UserDocument(user, EmailOf(user))) problems_.WrongRead(EmailOf(user) + " cannot log in");
     return absl::OkStatus();
   }
 
