@@ -99,6 +99,17 @@ absl::StatusOr<v1::ReshardingStatus> CommitForResharding(Node& node, const std::
   return status;
 }
 
+absl::Status ChangeSpread(Node& node, const std::string& name, const v1::ReshardRequest& request, bool by_balancer,
+                          const std::string& note, MonotonicTime deadline) {
+  v1::MetadataCommand command;
+  command.set_note(note);
+  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
+  start.set_collection(name);
+  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
+  start.mutable_wanted()->set_by_balancer(by_balancer);
+  return CommitForResharding(node, name, "", std::move(command), deadline).status();
+}
+
 }  // namespace
 
 absl::StatusOr<v1::ReshardingStatus> StartResharding(Node& node, const v1::ReshardRequest& request,
@@ -123,13 +134,7 @@ absl::Status TakeBackSpread(Node& node, const std::string& name, const std::stri
   v1::ReshardRequest request;
   request.set_kind(v1::UNSHARD);
   request.add_shards(shard);
-  v1::MetadataCommand command;
-  command.set_note(note);
-  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
-  start.set_collection(name);
-  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
-  start.mutable_wanted()->set_by_balancer(true);
-  return CommitForResharding(node, name, "", std::move(command), deadline).status();
+  return ChangeSpread(node, name, request, /*by_balancer=*/true, note, deadline);
 }
 
 absl::Status SpreadByResharding(Node& node, const std::string& name, const std::string& key, bool by_balancer,
@@ -138,13 +143,7 @@ absl::Status SpreadByResharding(Node& node, const std::string& name, const std::
   v1::ReshardRequest request;
   request.set_kind(v1::SPREAD);
   request.set_shard_key(key);
-  v1::MetadataCommand command;
-  command.set_note(note);
-  v1::MetadataCommand::StartResharding& start = *command.mutable_start_resharding();
-  start.set_collection(name);
-  TERRANE_ASSIGN_OR_RETURN(*start.mutable_wanted(), WantedResharding(request));
-  start.mutable_wanted()->set_by_balancer(by_balancer);
-  return CommitForResharding(node, name, "", std::move(command), deadline).status();
+  return ChangeSpread(node, name, request, by_balancer, note, deadline);
 }
 
 absl::StatusOr<v1::ReshardingStatus> SteerResharding(Node& node, const v1::SteerReshardingRequest& request,
