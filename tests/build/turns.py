@@ -16,6 +16,7 @@ from pathlib import Path
 from selection import Test, listed
 
 ROOT = Path(__file__).resolve().parents[2]
+RELEASES = ROOT.parent / "shared/releases"
 TURNS = 10
 # How many seconds of slow tests a commit's changes may add to its turn. Without a limit, a wide change would run for hours.
 SECONDS_FOR_CHANGES = 420
@@ -40,6 +41,10 @@ class Subject:
         """The length of the longest path that has the file, or 0."""
         return max((len(path) for path in self.paths if file == path or file.startswith(f"{path}/")), default=0)
 
+    def builds_releases(self) -> bool:
+        """Without their archive, earlier releases are built from the history. Each takes longer than all tests for changes."""
+        return any(test.pattern.startswith("releases\\.") for test in self.tests) and not RELEASES.is_dir()
+
 
 def parse(text: str) -> list[Subject]:
     subjects: list[Subject] = []
@@ -57,7 +62,7 @@ def parse(text: str) -> list[Subject]:
 
 def changed_subjects(subjects: Sequence[Subject], changes: Sequence[Sequence[str]]) -> Iterator[list[Subject]]:
     """Yields groups of subjects, the most urgent first. For each change, the subjects that are closest to its files come first."""
-    left = list(subjects)
+    left = [subject for subject in subjects if not subject.builds_releases()]
     for files in changes:
         closest = {file: max(subject.closeness(file) for subject in subjects) or 1 for file in files}
         for least in (closest, dict.fromkeys(files, 1)):

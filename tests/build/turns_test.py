@@ -46,6 +46,12 @@ class Choice(unittest.TestCase):
     def test_prefers_the_subject_that_is_closest_to_the_file(self) -> None:
         self.assertEqual(names(turns.choose(SUBJECTS, 5, [["src/a/deep/x.cc"]], 50)[0]), "b3 b2 a1")
 
+    def test_builds_a_release_only_in_its_turn(self) -> None:
+        subjects = turns.parse("after src\n1 5 upgrade\n1 1 releases\\.one")
+        for archive, turn, chosen in (BUILD, 0, 2), (BUILD / "none", 0, 0), (BUILD / "none", 1, 2):
+            with mock.patch.object(turns, "RELEASES", archive):
+                self.assertEqual(len(turns.choose(subjects, turn, [["src/x.cc"]], 100)[0]), chosen)
+
     def test_refuses_a_turn_that_never_comes(self) -> None:
         with self.assertRaisesRegex(SystemExit, "slow_tests.txt:2"):
             turns.parse("after src\n10 5 never")
