@@ -1,6 +1,7 @@
 """Runs cases on one server. Collections are reused, because creating one costs as much as hundreds of commands."""
 import base64
 import itertools
+import time
 import uuid
 from collections import Counter
 from collections.abc import Callable
@@ -11,6 +12,7 @@ from connection import Connection, ServerFailure
 from values import Document, Scalar, long, parse, text
 
 MARKS = "marks"
+MOST_IDLE_SECONDS = 300  # of a change stream; servers close a cursor after ten idle minutes
 REPLY_FIELDS = ("n", "nModified", "upserted", "values", "value", "lastErrorObject")
 
 
@@ -40,6 +42,7 @@ class Database:
         self._numbers = itertools.count(1)
         self._contents: dict[str, _Contents] = {}
         self._streams: dict[str, Scalar] = {}
+        self._watched_at: dict[str, float] = {}
 
     def answer(self, case: Case) -> Document:
         """The reply without server details. A write adds how the collection has changed: `removed` ids and `stored` documents."""
@@ -48,6 +51,8 @@ class Database:
             self._prepare(name, case)
             watches = case.writes and case.has_events
             if watches:
+                if time.monotonic() - self._watched_at[name] > MOST_IDLE_SECONDS:
+                    self._watch(name)
                 self._mark(name)
             answer = self._run_in_session(name, case)
             if watches:
@@ -62,6 +67,11 @@ class Database:
             raise ServerFailure(f"{failure}\nThe case was: {text(vars(case))}") from failure
         return answer
 
+    def _watch(self, name: str) -> None:
+        stage = {"$changeStream": {"fullDocument": "required", "fullDocumentBeforeChange": "required"}}
+        self._streams[name] = self._connection.require(name, {"aggregate": 1, "pipeline": [stage], "cursor": {}})["cursor"]["id"]
+        self._watched_at[name] = time.monotonic()
+
     def _mark(self, name: str) -> None:
         self._connection.require(name, {"insert": MARKS, "documents": [{}]})
 
@@ -72,6 +82,7 @@ class Database:
         while len(marks := [place for place, event in enumerate(events) if event["ns"]["coll"] == MARKS]) < 2:
             more = {"getMore": self._streams[name], "collection": "$cmd.aggregate"}
             events += self._connection.require(name, more)["cursor"]["nextBatch"]
+        self._watched_at[name] = time.monotonic()
         changes = [event for event in events[marks[0] + 1:marks[1]]
                    if text(event.get("fullDocumentBeforeChange")) != text(event.get("fullDocument"))]
         changes.sort(key=lambda event: text(event["documentKey"]))
@@ -134,8 +145,7 @@ class Database:
             require(name, {"create": COLLECTION, **({"changeStreamPreAndPostImages": {"enabled": True}} if layout.field else {})})
             if layout.field:
                 require(name, {"create": MARKS})
-                stage = {"$changeStream": {"fullDocument": "required", "fullDocumentBeforeChange": "required"}}
-                self._streams[name] = require(name, {"aggregate": 1, "pipeline": [stage], "cursor": {}})["cursor"]["id"]
+                self._watch(name)
             if (layout.borders or layout.field) and self._spread:
                 self._spread(namespace, layout.borders, layout.field)
             return
