@@ -146,8 +146,9 @@ void RoutedCall::Attempt() {
   const bool needs_name = scope_.name_revision && !scope_.may_read_frozen;
   const bool may_have_written = write_ && maybe_applied_ && !in_transaction();
   name_revision_ = collection != nullptr ? collection->name_revision : 0;
-  if (collection != nullptr &&
-      ((needs_name && name_revision_ != scope_.name_revision) || (omits_arrays() && collection->may_have_arrays())))
+  const bool has_lost_name = collection != nullptr && needs_name && name_revision_ != scope_.name_revision;
+  lacks_arrays_ = collection != nullptr && !has_lost_name && omits_arrays() && collection->may_have_arrays();
+  if (has_lost_name || lacks_arrays_)
     return End(CallEnd::kAnswered, may_have_written ? RenamedWithoutAnswer() : NameIsOutdated());
   if (route == nullptr) {
     if (collection == nullptr && map->revision() > Revision(0)) {
@@ -256,7 +257,7 @@ void RoutedCall::End(CallEnd end, absl::Status status) {
     environment_->in_flight->abandoned().End();
   status = ForApplication(status);
   if (!in_transaction()) return Ended(end, std::move(status));
-  status = evaluated_->End(std::move(status));
+  status = evaluated_->End(std::move(status), /*has_same_collection=*/lacks_arrays_);
   if (!status.ok() || !evaluated_->HasChangedKey()) return Ended(end, std::move(status));
   evaluated_->InsertUnderNewKey(
       scope_, [self = shared_from_this(), end](absl::Status inserted) { self->Ended(end, std::move(inserted)); });

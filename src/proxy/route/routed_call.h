@@ -247,6 +247,7 @@ class RoutedCall : public std::enable_shared_from_this<RoutedCall> {
   MonotonicTime began_{};                     // set if there is a watch
   bool maybe_applied_ = false;
   bool brings_array_ = false;  // a shard has refused it for that, so no document had one when the call began
+  bool lacks_arrays_ = false;  // it has ended because its plan omits them
   bool by_name_ = false;
   bool waits_for_moves_ = true;
   bool frozen_ = false;            // route_ is one of a frozen collection

@@ -156,13 +156,13 @@ void EvaluatedCall::InsertUnderNewKey(const CallScope& scope, frames::Done done)
             });
 }
 
-absl::Status EvaluatedCall::End(absl::Status status) {
+absl::Status EvaluatedCall::End(absl::Status status, bool has_same_collection) {
   if (!status.ok()) {
     status = NameTooOldShard(status, "transactions");
     if (absl::IsNotFound(status) && transaction_.time() != 0)
       status = rpc::SnapshotUnavailable("a collection was dropped after the transaction began");
     // Before the snapshot, a statement can look for its collection again.
-    if (IsCollectionReplaced(status) &&
+    if (IsCollectionReplaced(status) && !has_same_collection &&
         (transaction_.time() != 0 || transaction_.environment_.calls->table->Get()->IsReplaced(collection_)))
       status = rpc::SnapshotUnavailable("a collection was dropped, renamed or resharded after the transaction began");
     // A read may fail only because its cursor was closed. Before the snapshot, a dropped collection is just a missing one.

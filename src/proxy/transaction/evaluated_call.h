@@ -28,8 +28,8 @@ class EvaluatedCall {
                     const routing::DocumentNames& names, google::protobuf::MessageLite* result);
   // Takes the `response` from the owner of this route. False: send the request again.
   absl::StatusOr<bool> Accept(const routing::ChunkRoute& route);
-  // Returns the status for the statement.
-  absl::Status End(absl::Status status);
+  // Returns the status for the statement. `has_same_collection`: only its plan is outdated, so it may be planned again.
+  absl::Status End(absl::Status status, bool has_same_collection);
   // After End: an update has deleted its document, because it has changed the shard key.
   bool HasChangedKey() const { return moved_.has_value(); }
   void InsertUnderNewKey(const CallScope& scope, frames::Done done);

@@ -89,9 +89,7 @@ class Sweep {
     const auto may_go_on = [](const Walk& walk) {
       return walk.status.ok() || (walk.omits_arrays && IsCollectionReplaced(walk.status));
     };
-    if (!has_begun_ || !has_failed_ || context_.in_transaction() ||
-        !std::ranges::all_of(std::views::values(*walks), may_go_on))
-      return false;
+    if (!has_begun_ || !has_failed_ || !std::ranges::all_of(std::views::values(*walks), may_go_on)) return false;
     for (Walk& walk : std::views::values(*walks)) walk.status = absl::OkStatus();
     has_failed_ = false;
     return true;
