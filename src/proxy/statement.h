@@ -29,6 +29,7 @@ namespace terrane::proxy {
 
 class MatchQueues;
 class PlanCollector;
+class RecentHolders;
 class Transactions;
 
 // Sends a request of the admin API to the metadata service, without checking rights. Never blocks. Request and response
@@ -50,6 +51,7 @@ struct StatementEnvironment {
   Transactions* transactions = nullptr;
   HybridClock* hybrid = nullptr;  // null: hybrid time never runs ahead
   MatchQueues* match_queues = nullptr;
+  RecentHolders* recent_holders = nullptr;
 };
 
 // Belongs to one request.

@@ -7,6 +7,7 @@
 #include "common/base/status.h"
 #include "common/limits/feature_level.h"
 #include "migration/ownership/convert.h"
+#include "net/rpc/status.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -29,6 +30,12 @@ bool AddStays(const Ownership& ownership, const v1::Route& route, const KeyRange
   }
 }
 
+// A write keeps its ticket until it is prepared. So call this after the search has been noted.
+bool MeetsWrite(const Core& core, LatchName statement, const WriteAttempts::Answer& answer) {
+  const auto has_statement = [statement](const Prepared& prepared) { return prepared.Locks(statement); };
+  return answer.meets_write || core.applier->locks().Find(has_statement) != nullptr;
+}
+
 }  // namespace
 
 absl::StatusOr<Term> NoteSearchOfAttempt(const Core& core, const v1::ShardFindFirstRequest& request,
@@ -47,10 +54,30 @@ absl::StatusOr<Term> NoteSearchOfAttempt(const Core& core, const v1::ShardFindFi
   // A missing chunk may arrive before the view is taken. Below that level, attempts without tickets still pass.
   if (has_all && core.proposer->Knows(kVersion03Level))
     state->set_alone_us(std::chrono::duration_cast<std::chrono::microseconds>(answer.alone_for).count());
-  // A write keeps its ticket until it is prepared. So the looks have this order.
-  const auto has_statement = [statement](const Prepared& prepared) { return prepared.Locks(statement); };
-  state->set_meets_write(answer.meets_write || core.applier->locks().Find(has_statement) != nullptr);
+  state->set_meets_write(MeetsWrite(core, statement, answer));
   return term;
+}
+
+absl::StatusOr<v1::WriteTickets> TakeOwnTicket(const Core& core, const v1::Route& route, std::string_view session,
+                                               const v1::WriteStatement& statement) {
+  TERRANE_ASSIGN_OR_RETURN(const Term term, core.proposer->ServingTerm());
+  std::vector<WriteAttempts::Stay> stays;
+  if (!AddStays(*core.applier->View(), route, FromProto(statement.range()), &stays) ||
+      !core.proposer->Knows(kVersion03Level))
+    return OtherAttemptInTheWay();
+  const LatchName name = AttemptsLatch(session, statement.number());
+  const WriteAttempts::Answer answer = core.attempts->Search(name, statement.attempt(), term, stays, core.clock->Now());
+  if (MeetsWrite(core, name, answer)) return OtherAttemptInTheWay();
+  v1::WriteTickets tickets;
+  tickets.mutable_retry()->mutable_session()->assign(session);
+  tickets.mutable_retry()->set_statement(statement.number());
+  tickets.add_tickets(answer.ticket);
+  return tickets;
+}
+
+absl::Status OtherAttemptInTheWay() {
+  return rpc::WithReason(InvalidArgument("another attempt of the write may still change a document"),
+                         v1::ErrorDetail::RECORDS_ELSEWHERE);
 }
 
 std::shared_ptr<WriteAttempts::Writing> BeginWriteOfAttempt(const Core& core, const v1::WriteTickets& tickets,

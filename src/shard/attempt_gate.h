@@ -15,6 +15,12 @@ namespace terrane::shard {
 absl::StatusOr<Term> NoteSearchOfAttempt(const Core& core, const terrane::v1::ShardFindFirstRequest& request,
                                          terrane::v1::AttemptState* state);
 
+// For a statement with an `attempt`, before its search takes its view. Its errors include OtherAttemptInTheWay().
+absl::StatusOr<terrane::v1::WriteTickets> TakeOwnTicket(const Core& core, const terrane::v1::Route& route,
+                                                        std::string_view session,
+                                                        const terrane::v1::WriteStatement& statement);
+absl::Status OtherAttemptInTheWay();
+
 // As WriteAttempts::BeginWrite, for a change of a document with this shard key.
 std::shared_ptr<WriteAttempts::Writing> BeginWriteOfAttempt(const Core& core, const terrane::v1::WriteTickets& tickets,
                                                             Term term, CopyId copy, Token token,

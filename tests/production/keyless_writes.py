@@ -65,10 +65,13 @@ def two_attempts_change_one_document(site: Site) -> None:
 
     def send(proxy: int, number: int) -> Any:
         mark = {"$push": {"writes": number}}
+        of_one_chunk = {"state": "new", "_id": {"$gte": 0, "$lt": IDS // 4}}
         write = [{"query": {"state": "new"}, "sort": {"at": 1}, "update": mark},
+                 {"query": of_one_chunk, "sort": {"at": 1}, "update": mark},
+                 {"query": of_one_chunk, "sort": {"at": 1}, "update": {**mark, "$set": {"ticket": number}}},
                  {"query": {"state": "new"}, "update": mark},
                  {"query": {"state": "new"}, "sort": {"at": 1}, "update": {**mark, "$set": {"ticket": number}}},
-                 {"query": {"state": "due"}, "update": mark, "upsert": True}][number % 4]
+                 {"query": {"state": "due"}, "update": mark, "upsert": True}][number % 6]
         command = {"findAndModify": "t", **write, "fields": {"_id": 1}, "new": True, "txnNumber": Int64(number)}
         return clients[proxy].app.command(command, session=sessions[proxy])["value"]["_id"]
 

@@ -276,6 +276,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "SpreadByAFieldKeepsThePlaceOfACursor": spread_keys.meet_each_document_once,
     "SpreadByAFieldShowsUpdatesToTheCli": spread_keys.show_a_key_change_to_the_cli,
     "SpreadByAFieldFindsTheFirstArray": spread_keys.find_the_first_array,
+    "SpreadByAFieldTakesTheFirstArrayInATransaction": spread_keys.take_the_first_array_in_a_transaction,
+    "SpreadByAFieldNeedsFewRequests": spread_keys.need_few_requests,
     "SpreadByAFieldCanBeCancelled": spread_keys.cancel_a_spread,
     "SpreadByAHashIsRestored": spread_keys.restore_each_key,
     "BalancerChoosesTheKey": spread_keys.let_the_balancer_choose,

@@ -1,13 +1,15 @@
 """A collection that is spread by a hash answers as an unsharded one does."""
+import functools
 import itertools
 import json
 import os
 import random
 import signal
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
 from typing import Any
 
-from pymongo import ReturnDocument
+from pymongo import ReturnDocument, UpdateMany, UpdateOne
 from pymongo.errors import DuplicateKeyError
 
 from archives import contents
@@ -43,6 +45,15 @@ def check_asks_one_shard(cluster: Cluster, work: Callable[[], Any]) -> None:
 def in_transaction(collection: Any, work: Callable[[Any], Any]) -> Any:
     with collection.database.client.start_session() as session, session.start_transaction():
         return work(session)
+
+
+@contextmanager
+def stopped(cluster: Cluster, name: str) -> Iterator[None]:
+    os.kill(cluster.processes[name]["pid"], signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(cluster.processes[name]["pid"], signal.SIGCONT)
 
 
 def keep_the_order(site: Site) -> None:
@@ -181,11 +192,8 @@ def find_the_first_array(site: Site) -> None:
         next(numbers)
 
     with meanwhile(count_all, lambda: in_transaction(app.plain, lambda session: app.plain.find_one(session=session))):
-        os.kill(cluster.processes["p2"]["pid"], signal.SIGSTOP)
-        try:
+        with stopped(cluster, "p2"):
             app.t.insert_one({"_id": -1, "user": [4, 5], "place": -1})
-        finally:
-            os.kill(cluster.processes["p2"]["pid"], signal.SIGCONT)
         assert slow.count_documents({"user": 4}) == 11
     assert app.t.distinct("n") == [next(numbers)]
     # The next key finds its arrays at the switch, and a key without any asks one shard again.
@@ -194,6 +202,61 @@ def find_the_first_array(site: Site) -> None:
         check_asks_one_shard(cluster, lambda: app.t.count_documents({"at": at}))
     cluster.run("collection", "spread", "app.t", "--by", "user")
     assert slow.count_documents({"user": 5}) == 11
+
+
+def take_the_first_array_in_a_transaction(site: Site) -> None:
+    cluster, app = start(site)
+    to_array = [{"$set": {"user": ["$user", 100]}}]
+    more = {"$inc": {"n": 1}}
+
+    def brings_it(t: Any, session: Any) -> Any:
+        writes = [UpdateOne({"_id": 1, "user": 1}, to_array), UpdateOne({"user": 100}, more), UpdateMany({"user": 1}, more)]
+        return t.bulk_write(writes, session=session).modified_count, list(t.find({"user": 100}, session=session))
+
+    def brings_many(t: Any, session: Any) -> Any:
+        changed = t.update_many({"user": {"$in": list(range(20))}}, to_array, session=session).modified_count
+        return changed, t.count_documents({"user": 100}, session=session)
+
+    def has_not_heard(t: Any, session: Any) -> Any:
+        before = t.count_documents({"user": 4}, session=session)
+        with stopped(cluster, "p2"):
+            app[t.name].insert_one({"_id": -1, "user": [4, 5], "place": -1})
+        return before, t.update_many({"user": 4}, more, session=session).modified_count
+
+    for work in brings_it, brings_many, has_not_heard:
+        for t in app.t, app.plain:
+            t.update_many({}, [{"$set": {"user": {"$mod": ["$_id", 30]}}}])
+        for field in "at", "user":
+            cluster.run("collection", "spread", "app.t", "--by", field)
+        cluster.run("verify", "app.t", "--repair")  # the sweep then has no entry left to write, which could be a conflict
+        other = cluster.mongo(proxy="p2").app
+        seen, right = (in_transaction(t, functools.partial(work, t)) for t in (other.t, other.plain))
+        assert seen == right and list(app.t.find()) == list(app.plain.find()), (work.__name__, seen, right)
+
+
+def need_few_requests(site: Site) -> None:
+    cluster, app = start(site, "user")
+
+    def requests_for_each(work: Callable[[int], Any]) -> int:
+        return round(sum(growth_of(cluster, "terrane_shard_(?:reads|writes)_total", lambda: list(map(work, range(200))))) / 200)
+
+    # The sweep of entries that follows a resharding has requests too.
+    for work in (lambda n: app.t.find_one({"_id": n}), lambda n: app.t.find_one({"place": n}),
+                 lambda n: app.t.update_one({"user": n % 30}, {"$inc": {"n": 1}}),
+                 lambda n: app.t.find_one_and_update({"user": n % 30}, {"$inc": {"n": 1}}, sort=[("n", 1)])):
+        wait_until(functools.partial(lambda work: requests_for_each(work) == 1, work), "each needs one request")
+
+    other = cluster.mongo(proxy="p2").app.t
+    other.update_one({"_id": 1}, {"$set": {"user": "other"}})
+    other.delete_one({"_id": 2})
+    other.update_one({"_id": 3}, {"$set": {"place": 2}})
+    assert app.t.find_one({"_id": 1})["user"] == app.t.find_one({"place": 1})["user"] == "other"
+    assert app.t.find_one({"place": 2})["_id"] == 3
+    assert app.t.find_one({"_id": 2}) is app.t.find_one({"place": 3}) is app.t.find_one({"_id": 4, "state": 1}) is None
+
+    app.t.insert_many({"_id": n, "user": n, "place": n} for n in range(DOCUMENTS, 3000))
+    explained = app.command("explain", {"find": "t", "sort": {"place": -1}, "limit": 600}, verbosity="executionStats")["executionStats"]
+    assert explained["nReturned"] == 600 and explained["totalDocsExamined"] < 900, explained
 
 
 def cancel_a_spread(site: Site) -> None:

@@ -40,16 +40,29 @@ Task<> AwaitTime(const StatementContext& context, uint64_t time) {
 
 Task<absl::StatusOr<WalkPage>> Search::Next(Room room) {
   if (walk_ != nullptr && moment_ != nullptr) TERRANE_CO_RETURN_IF_ERROR(co_await KeepUpWithMoment());
+  const std::optional<NamedValue> value = ValueOfSearch();
+  const std::optional<RecentHolders::Name> holder = value ? NameOfHolder(*value) : std::nullopt;
+  RecentHolders* const holders = context_.environment->recent_holders;
+  if (const std::optional<RecentHolders::Place> place = holder ? holders->Find(*holder) : std::nullopt) {
+    absl::StatusOr<WalkPage> page = co_await Get(place->shard_key, place->id, query_.filter, /*moment=*/nullptr);
+    if (page.ok() && !page->documents.empty()) co_return page;
+    holders->Forget(*holder);
+    if (!page.ok()) co_return page;
+  }
   for (Lookup lookup;;) {
     const bool begins = walk_ == nullptr;
-    if (begins && !context_.collection->global_indexes.empty()) {
+    if (begins && value) {
       const Lookup fruitless = std::move(lookup);
-      TERRANE_CO_ASSIGN_OR_RETURN(lookup, co_await LookUpValue());
+      TERRANE_CO_ASSIGN_OR_RETURN(lookup, co_await LookUpValue(*value));
       if (lookup.is_known && (!lookup.entry || lookup == fruitless)) co_return WalkPage{.is_last = true};
     }
     absl::StatusOr<WalkPage> page;
-    if (begins && NamesDocument(lookup)) {
-      page = co_await Get(lookup);
+    if (begins && MayGet() && lookup.is_known) {
+      page = co_await Get(lookup.entry->shard_key, lookup.entry->id, query_.filter, moment_);
+      if (holder && page.ok() && !page->documents.empty())
+        holders->Add(*holder, {lookup.entry->shard_key, lookup.entry->id});
+    } else if (begins && MayGet() && query_.keys.full_key() && !query_.is_sorted && !HintsOrder(query_.options)) {
+      page = co_await Get(*query_.keys.shard_key, *query_.keys.id, query_.keys.filter, /*moment=*/nullptr);
     } else {
       if (begins) TERRANE_CO_RETURN_IF_ERROR(BeginWalk(lookup, room));
       page = co_await walk_->Next(room);
@@ -128,36 +141,41 @@ void Search::EndWalk() {
   if (walk_ != nullptr) std::exchange(walk_, nullptr)->Stop();
 }
 
-Task<absl::StatusOr<Lookup>> Search::LookUpValue() {
-  const std::optional<NamedValue> value = place_.token.empty() && query_.hint.empty()
-                                              ? ValueToLookUp(context_, query_.keys, query_.options, query_.read)
-                                              : std::nullopt;
-  if (!value) co_return Lookup();
+std::optional<NamedValue> Search::ValueOfSearch() const {
+  if (!place_.token.empty() || !query_.hint.empty()) return std::nullopt;
+  return ValueToLookUp(context_, query_.keys, query_.options, query_.read);
+}
+
+// A transaction that has taken a value over may see two documents with it.
+std::optional<RecentHolders::Name> Search::NameOfHolder(const NamedValue& value) const {
+  if (walk_ != nullptr || !MayGet() || (context_.caller != nullptr && context_.caller->attachment() != nullptr))
+    return std::nullopt;
+  return RecentHolders::NameOf(context_.collection->id, value.index->entries(), value.name);
+}
+
+Task<absl::StatusOr<Lookup>> Search::LookUpValue(const NamedValue& value) {
   if (moment_ != nullptr) moment_->Choose();
   StatementContext context = context_;
   context.deadline = deadline_();
-  co_return co_await LookUp(context, *value, query_.read, moment_);
+  co_return co_await LookUp(context, value, query_.read, moment_);
 }
 
 // With a resume token, the search may be past the document.
-bool Search::NamesDocument(const Lookup& lookup) const {
-  if (query_.gives != Query::Gives::kDocuments || query_.is_of_pipeline || !place_.token.empty() || place_.skip > 0 ||
-      context_.plans != nullptr)
-    return false;
-  return lookup.is_known || (query_.keys.full_key() && !query_.is_sorted && !HintsOrder(query_.options));
+bool Search::MayGet() const {
+  return query_.gives == Query::Gives::kDocuments && !query_.is_of_pipeline && place_.token.empty() &&
+         place_.skip == 0 && context_.plans == nullptr;
 }
 
-Task<absl::StatusOr<WalkPage>> Search::Get(Lookup lookup) {
-  const std::string& shard_key = lookup.is_known ? lookup.entry->shard_key : *query_.keys.shard_key;
+Task<absl::StatusOr<WalkPage>> Search::Get(const std::string& shard_key, const std::string& id,
+                                           const std::string& filter, std::shared_ptr<Moment> moment) {
   CallScope scope = context_.Scope();
-  if (lookup.is_known) scope.moment = moment_;
+  scope.moment = std::move(moment);
   const auto call = std::make_shared<ShardCall<v1::ShardGetRequest, v1::ShardGetResponse>>(
       context_.environment->calls, std::move(scope), shard_key, /*write=*/false, kGet);
   v1::ShardGetRequest& request = call->request;
   request.mutable_key()->set_shard_key(shard_key);
-  request.mutable_key()->set_id(lookup.is_known ? lookup.entry->id : *query_.keys.id);
-  if (const std::string& filter = lookup.is_known ? query_.filter : query_.keys.filter; !filter.empty())
-    request.set_filter(filter);
+  request.mutable_key()->set_id(id);
+  if (!filter.empty()) request.set_filter(filter);
   if (!query_.projection.empty()) request.set_projection(query_.projection);
   *request.mutable_read() = query_.read;
   request.set_now_ms(query_.keys.now_ms);

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "proxy/global/entries.h"
+#include "proxy/global/recent_holders.h"
 #include "proxy/route/router.h"
 #include "proxy/route/walk.h"
 #include "proxy/statement.h"
@@ -90,9 +91,14 @@ class Search {
 
  private:
   Task<> KeepUpWithMoment();
-  Task<absl::StatusOr<Lookup>> LookUpValue();
-  bool NamesDocument(const Lookup& lookup) const;
-  Task<absl::StatusOr<WalkPage>> Get(Lookup lookup);
+  std::optional<NamedValue> ValueOfSearch() const;
+  // nullopt: the search does not use recent holders.
+  std::optional<RecentHolders::Name> NameOfHolder(const NamedValue& value) const;
+  Task<absl::StatusOr<Lookup>> LookUpValue(const NamedValue& value);
+  // Whether a read of one document can stand for the search, if its place is known.
+  bool MayGet() const;
+  Task<absl::StatusOr<WalkPage>> Get(const std::string& shard_key, const std::string& id, const std::string& filter,
+                                     std::shared_ptr<Moment> moment);
   absl::Status BeginWalk(const Lookup& lookup, const Room& room);
   template <typename Request>
   Request RequestFor(int64_t limit) const;

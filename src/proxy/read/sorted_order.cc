@@ -1,6 +1,7 @@
 #include "proxy/read/sorted_order.h"
 
 #include <algorithm>
+#include <cmath>
 #include <ranges>
 
 #include "common/base/status.h"
@@ -81,6 +82,7 @@ class SortedOrder final : public WalkOrder {
   void LetLaterPartsWait();
   void EndWaiting();
   int64_t PlacesToAsk(const SortedPart& part) const;
+  int64_t ShareToAsk(const SortedPart& part) const;
   bool NeedsWaitingParts(const SortedPlaceView& place) const {
     return !next_keys_.empty() && !by_key_->Precedes(place.shard_key, next_keys_);
   }
@@ -178,6 +180,16 @@ int64_t SortedOrder::PlacesToAsk(const SortedPart& part) const {
   return share + share / 4 + kLeastSkipByPlaces / 4;
 }
 
+// As ShardSortedRequest.share. The first matches mostly lie evenly on the parts, so few need a second page beyond three
+// standard deviations. If they all lie in one part, the saving must be worth a second round.
+int64_t SortedOrder::ShareToAsk(const SortedPart& part) const {
+  if (limit_ == 0 || by_key_ || part.last_page > 0) return 0;
+  const auto wanted = static_cast<double>(skip_ + limit_);
+  const double mean = wanted / static_cast<double>(parts_.size());
+  const double share = std::ceil(mean + 3 * std::sqrt(mean));
+  return share <= wanted / 2 ? static_cast<int64_t>(share) : 0;
+}
+
 // The parts that have sent places beyond the skipped ones must send those documents.
 void SortedOrder::EndSkip() {
   for (SortedPart& part : parts_) {
@@ -204,6 +216,7 @@ void SortedOrder::Ask(Walk& walk, SortedPart* part) {
   if (part->after) *request.mutable_after() = *part->after;
   request.set_skip(parts_.size() == 1 && part->documents.empty() ? skip_ : 0);
   request.set_only_places(PlacesToAsk(*part));
+  request.set_share(ShareToAsk(*part));
   request.set_limit(limit_ > 0 ? skip_ + limit_ : 0);
   request.set_page_bytes(std::clamp<int64_t>(kBytesAhead / std::ssize(parts_), kLeastPageBytes, kSortedAnswerBytes));
   call.fits = [this, part, &request](const routing::ChunkRoute& route) {

@@ -51,9 +51,19 @@ void ProxyHost::Start(RouteRefresher* refresher, frames::PeerFinder* frames) {
             .distance_of = options_.distance_of,
             .default_deadline = options_.default_deadline};
   if (options_.administer) calls_.allow_arrays = std::bind_front(&AllowArrays, options_.administer);
-  statements_ = {&calls_,           catalog_.get(), &session_,      options_.default_deadline, options_.executor,
-                 &pipeline_memory_, &name_changes_, options_.spill, options_.administer,       &transactions_,
-                 options_.hybrid,   &match_queues_};
+  statements_ = {&calls_,
+                 catalog_.get(),
+                 &session_,
+                 options_.default_deadline,
+                 options_.executor,
+                 &pipeline_memory_,
+                 &name_changes_,
+                 options_.spill,
+                 options_.administer,
+                 &transactions_,
+                 options_.hybrid,
+                 &match_queues_,
+                 recent_holders_.get()};
 }
 
 void ProxyHost::Interrupt() {

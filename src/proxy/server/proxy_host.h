@@ -9,6 +9,7 @@
 #include "common/runtime/executor.h"
 #include "common/runtime/timer.h"
 #include "proxy/document_handlers.h"
+#include "proxy/global/recent_holders.h"
 #include "proxy/route/catalog.h"
 #include "proxy/route/holds.h"
 #include "proxy/route/routed_call.h"
@@ -71,6 +72,7 @@ class ProxyHost {
   CallsInFlight in_flight_;
   ProxySession session_;
   MatchQueues match_queues_{options_.timer};
+  std::unique_ptr<RecentHolders> recent_holders_ = std::make_unique<RecentHolders>();
   std::unique_ptr<Catalog> catalog_;
   CallEnvironment calls_{};
   StatementEnvironment statements_{};

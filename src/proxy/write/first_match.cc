@@ -108,6 +108,23 @@ Task<Counts> ChangeFound(const WriteContext& context, Write write, const FirstMa
   co_return co_await ChangeFirstOf(context, std::move(write.statement), std::move(rest));
 }
 
+// If one chunk has all matches, its shard searches and writes in one request. nullopt: the write needs rounds.
+Task<std::optional<Counts>> ChangeInOneChunk(const WriteContext& context, const Write& write, const Attempt& attempt) {
+  const std::vector<KeyRange>& ranges = write.plan.ranges;
+  if (write.statement.upsert() || ranges.size() != 1 || !context.collection->pattern.IsNaturalOrder(ranges))
+    co_return std::nullopt;
+  const auto map = context.Map();
+  const routing::ChunkRoute* const chunk = map->Find(context.collection->id, ranges[0].min);
+  if (chunk == nullptr || !chunk->range.Contains(ranges[0])) co_return std::nullopt;
+  v1::WriteStatement statement = write.statement;
+  statement.mutable_progress()->Clear();
+  routing::ToProto(ranges[0], statement.mutable_range());
+  statement.set_attempt(attempt.name());
+  std::optional<Counts> counts = co_await SendAlone(context, statement);
+  if (counts && rpc::ReasonOf(counts->status()) == v1::ErrorDetail::RECORDS_ELSEWHERE) co_return std::nullopt;
+  co_return counts;
+}
+
 // It matches no document.
 v1::ShardFindFirstRequest SearchForRecord(const WriteContext& context, int64_t number) {
   using document::Builder;
@@ -147,6 +164,8 @@ Attempt NewAttempt(const WriteContext& context) {
 }
 
 Task<AloneResult> ChangeFirstMatchAlone(const WriteContext& context, Write write, Attempt* attempt) {
+  std::optional<Counts> at_once = co_await ChangeInOneChunk(context, write, *attempt);
+  if (at_once) co_return AloneResult{*std::move(at_once)};
   MatchQueues::Place place(context.environment->match_queues, context.collection->id, write.statement);
   for (bool has_lost = false;; has_lost = true) {
     co_await place.AwaitTurn(has_lost);

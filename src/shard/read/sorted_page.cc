@@ -107,7 +107,7 @@ absl::StatusOr<bool> FillSortedPage(const v1::ShardSortedRequest& request, const
     AddPlace(search->match().place, response);
     ++documents;
     has_enough = response->skipped() + documents == request.limit() ||
-                 (response->only_places() && documents == request.only_places());
+                 (!has_sorted && documents == (response->only_places() ? request.only_places() : request.share()));
     const int64_t bytes =
         std::ssize(response->packed()) + std::ssize(response->places()) + kBytesBesidePlace * documents;
     if (has_enough || bytes >= (has_sorted ? PageBytes(kPagesOfWholeSort * page_bytes) : page_bytes)) search->EndPage();

@@ -294,9 +294,10 @@ absl::StatusOr<bool> ChangeRun::Decide(const storage::ReadView& view, Target* ta
       return true;
     }
   }
-  if (target->statement->has_tickets()) {
-    target->writing = BeginWriteOfAttempt(core_, target->statement->tickets(), drafting->term, copy(),
-                                          Token(route_.token()), shard_key);
+  if (const v1::WriteTickets* const own = target->own_ticket; own != nullptr || target->statement->has_tickets()) {
+    target->writing = BeginWriteOfAttempt(core_, own != nullptr ? *own : target->statement->tickets(), drafting->term,
+                                          copy(), Token(route_.token()), shard_key);
+    if (target->writing == nullptr && own != nullptr) target->error = OtherAttemptInTheWay();
     if (target->writing == nullptr) return true;
   }
 

@@ -32,7 +32,8 @@ struct Target {
   const Modification* modification = nullptr;  // null for an insert
   DocumentPlace place;
   const Choice* choice = nullptr;
-  uint64_t follows = 0;  // as in v1::ListedMatch
+  const terrane::v1::WriteTickets* own_ticket = nullptr;  // for a statement with an `attempt`
+  uint64_t follows = 0;                                   // as in v1::ListedMatch
   bool may_have_record = true;
   bool may_exist = true;
   bool is_settled = false;  // its result is known without the document

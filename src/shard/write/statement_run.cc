@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "migration/ownership/session_marks.h"
 #include "net/rpc/part_status.h"
+#include "shard/attempt_gate.h"
 #include "shard/read/first_match.h"
 #include "shard/retry_records.h"
 #include "shard/write/change_run.h"
@@ -158,6 +159,7 @@ class ChunkStatements : public ChangeRun {
     }
     const Latches::Hold selection =
         co_await Callback<Latches::Hold>([&](auto then) { Acquire(std::move(names), then); });
+    TERRANE_CO_RETURN_IF_ERROR(BeginAttempt());
     TERRANE_CO_RETURN_IF_ERROR(co_await AfterEarlyWrites(std::move(searched), std::move(filters)));
     for (int selections = 0; selections < kMaxSelections; ++selections) {
       TERRANE_CO_ASSIGN_OR_RETURN(const std::span<Target> chosen, Select(/*resumes=*/selections == 0));
@@ -174,6 +176,15 @@ class ChunkStatements : public ChangeRun {
       for (Target& target : chosen) target.ClearResult();
     }
     co_return absl::OkStatus();
+  }
+
+  // A statement with an attempt has a request to itself.
+  absl::Status BeginAttempt() {
+    Target& target = targets_[0];
+    if (target.statement->attempt() == 0 || target.is_settled) return absl::OkStatus();
+    absl::StatusOr<v1::WriteTickets> ticket = TakeOwnTicket(core_, route_, request_.session(), *target.statement);
+    if (ticket.ok()) target.own_ticket = &own_ticket_.emplace(*std::move(ticket));
+    return SettleIfWrong(ticket.status(), &target);
   }
 
   // Attempts of the same write choose one after the other, so that a retry finds the document that the first attempt has
@@ -310,7 +321,8 @@ class ChunkStatements : public ChangeRun {
   std::vector<Target> targets_;
   std::vector<Choice> choices_;  // by target; empty: no statement searches
   std::optional<v1::SearchWork> work_;
-  // This field and the next: of the first statement.
+  // These three: of the first statement.
+  std::optional<v1::WriteTickets> own_ticket_;
   std::optional<v1::SelectionProgress> progress_;
   bool has_vanished_ = false;
 };
