@@ -87,7 +87,7 @@ ROWS = {
     "page 51 of the newest": Row(0, 64, lambda: find("orders", {}, 20, sort={"at": -1}, skip=1000)),
     "update a user by _id": Row(10, 2000, lambda: update("users", {"_id": ascending_id(any_user())})),
     "updateOne by user": Row(5, 1000, lambda: update("orders", {"user": any_user()})),
-    "queue pop": Row(0, 256, pop_job),
+    "queue pop": Row(0, 900, pop_job),
     "insert, no unique index": Row(9, 2000, lambda: insert("orders")),
     "insert, one unique index": Row(1, 2000, lambda: insert("users")),
     "insert, two unique indexes": Row(0, 2000, lambda: insert("members")),
@@ -97,4 +97,4 @@ ROWS = {
 def mix(collection: str = "") -> Row:
     """The rows in their shares, or only those of one collection."""
     rows = [row for row in ROWS.values() if collection in ("", row.collection())]
-    return Row(0, 5000, lambda: random.choices(rows, [row.share for row in rows])[0].make())
+    return Row(0, 12_000, lambda: random.choices(rows, [row.share for row in rows])[0].make())
