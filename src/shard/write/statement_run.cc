@@ -182,8 +182,8 @@ class ChunkStatements : public ChangeRun {
   absl::Status BeginAttempt() {
     Target& target = targets_[0];
     if (target.statement->attempt() == 0 || target.is_settled) return absl::OkStatus();
-    absl::StatusOr<v1::WriteTickets> ticket = TakeOwnTicket(core_, route_, request_.session(), *target.statement);
-    if (ticket.ok()) target.own_ticket = &own_ticket_.emplace(*std::move(ticket));
+    const absl::StatusOr<v1::WriteTickets> ticket = TakeOwnTicket(core_, route_, request_.session(), *target.statement);
+    if (ticket.ok()) target.own_ticket = &own_ticket_.emplace(*ticket);
     return SettleIfWrong(ticket.status(), &target);
   }
 
