@@ -35,6 +35,16 @@ def nodes_return_without_their_disks(site: Site) -> None:
     lose_each_disk(site, three_nodes(site))
 
 
+def node_replaces_one_that_has_just_hung(site: Site) -> None:
+    """For a few seconds, the cluster cannot tell a node that hangs from a busy one."""
+    first, _, third = three_nodes(site)
+    third.freeze()
+    site.ends.callback(third.kill)
+    fourth = Node(site, "n4", "--join", first.address, "--replace", third.address).start()
+    wait_until(lambda: any(one["endpoint"] == fourth.address and not one["learner"] for one in first.status().get("metadata", [])),
+               "the new node votes")
+
+
 def only_init_founds_with_a_list(site: Site) -> None:
     nodes = [Node(site, f"n{number}") for number in (1, 2, 3)]
     for node in nodes:

@@ -81,28 +81,38 @@ absl::StatusOr<v1::StatusResponse> StatusFrom(const std::string& contact, const 
   return client->Status({.deadline = limit});
 }
 
+// Completes the planned file, and tells the metadata service if that knows nodes.
+absl::StatusOr<NodeFile> TakePlannedPlace(const v1::StatusResponse& cluster, const NodeOptions& options,
+                                          NodeFile file) {
+  file.cluster = cluster.cluster();
+  if (!file.metadata_members.empty()) file.metadata_folder = NodeFile::kMetadataFolder;
+  file.shard_folder = file.shard;
+  if (cluster.feature_level() < kNodesLevel) return file;
+  file.SetAddress(file.address);
+  file.member = file.shard.empty() && file.metadata_members.empty();  // it has no group to enter
+  return RegisterNewNode(options, std::move(file));
+}
+
 // `contact` has sent the status.
 absl::StatusOr<NodeFile> PlaceIn(v1::StatusResponse cluster, const std::string& contact, const NodeOptions& options,
                                  const std::string& address) {
   absl::Status told;
   for (MonotonicTime end = Clock::System()->Now() + kJoinTime;;) {
-    TERRANE_ASSIGN_OR_RETURN(
-        NodeFile file, PlanJoin(cluster, {.address = address, .shard = options.shard, .replaces = options.replaces}));
-    file.cluster = cluster.cluster();
-    if (!file.metadata_members.empty()) file.metadata_folder = NodeFile::kMetadataFolder;
-    file.shard_folder = file.shard;
-    if (cluster.feature_level() < kNodesLevel) return file;
-    file.SetAddress(address);
-    file.member = file.shard.empty() && file.metadata_members.empty();  // it has no group to enter
-    absl::StatusOr<NodeFile> registered = RegisterNewNode(options, std::move(file));
-    if (registered.ok()) return registered;
-    if (absl::IsAborted(registered.status()) && std::exchange(told, registered.status()) != registered.status()) {
+    absl::StatusOr<NodeFile> file =
+        PlanJoin(cluster, {.address = address, .shard = options.shard, .replaces = options.replaces});
+    const bool has_plan = file.ok();
+    if (has_plan) file = TakePlannedPlace(cluster, options, *std::move(file));
+    if (file.ok()) return file;
+    const bool may_pass = has_plan ? absl::IsAborted(file.status()) : absl::IsUnavailable(file.status());
+    if (may_pass && std::exchange(told, file.status()) != file.status()) {
       LogInfo("node", "waits for its cluster", {{"why", MessageOf(told)}});
       end = Clock::System()->Now() + kJoinTime;  // each obstacle gets that time
     }
-    if (!absl::IsAborted(registered.status()) || Clock::System()->Now() > end || StopSignal::Arrived())
-      return absl::AbortedError(Annotate(registered.status(), "cannot join the cluster").message());
-    // The node that had this address may report a new one.
+    if (!may_pass || Clock::System()->Now() > end || StopSignal::Arrived()) {
+      if (has_plan) return absl::AbortedError(Annotate(file.status(), "cannot join the cluster").message());
+      return may_pass ? FailedPrecondition(MessageOf(file.status())) : file.status();
+    }
+    // The node that had this place may fall silent, or report a new address.
     std::this_thread::sleep_for(kBetweenLooksAtPeers);
     if (auto newer = StatusFrom(contact, options, kTimeForStatus); newer.ok()) cluster = *std::move(newer);
   }

@@ -82,7 +82,7 @@ absl::Status TakePlace(const v1::StatusResponse& cluster, const std::string& nam
   };
   for (const v1::MetadataNode& node : cluster.metadata()) {
     if (!is_it(node)) continue;
-    if (node.reachable()) return FailedPrecondition("node ", name, " still answers; stop it first");
+    if (node.reachable()) return Unavailable("node ", name, " still answers; stop it first");
     file->metadata_members = MembersOf(cluster);
     file->replaces = node.replica_id();
   }

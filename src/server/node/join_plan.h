@@ -22,7 +22,7 @@ struct JoinRequest {
 
 // A node at the address of a member has lost its directory, and gets its old number and roles.
 // Returns the new node's file, without `cluster` and folders. Its number is 0 if the metadata service chooses it. kInvalidArgument and kFailedPrecondition say what to do
-// instead.
+// instead. kUnavailable: the node whose place it would take seems to answer, which can last a few seconds after its end.
 absl::StatusOr<NodeFile> PlanJoin(const v1::StatusResponse& cluster, const JoinRequest& request);
 
 // Whether the cluster has removed the node, for example because another one has taken its place.
