@@ -24,9 +24,8 @@ from inputs import hash_of, included_by
 HERE = Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 sys.path.append(str(ROOT / "tests/build"))
-from turns import changes_of, turn_of  # noqa: E402
+from turns import TURNS, changes_of, turn_of  # noqa: E402
 
-TURNS_OF_UNCHANGED_UNITS = 3
 TIDY = "clang-tidy-22"
 CONFIG = ROOT / ".clang-tidy"
 RECORD_HEADER = "# The units that clang-tidy has passed: first file, and hash of all inputs. ./dev lint writes this file.\n"
@@ -81,7 +80,7 @@ def due_units(units: list[Unit], changed: set[Path], turn: int) -> list[Unit]:
     """Those with a changed file or that include one themselves, and the others in turns. Changed checks concern all."""
     def is_due(unit: Unit) -> bool:
         own = {*unit.files, *(header for file in unit.files for header in included_by(ROOT, file) if header.suffix == ".h")}
-        return bool(own & changed) or (zlib.crc32(unit.name.encode()) + turn) % TURNS_OF_UNCHANGED_UNITS == 0
+        return bool(own & changed) or (zlib.crc32(unit.name.encode()) + turn) % TURNS == 0
 
     return units if CONFIG in changed else list(filter(is_due, units))
 
@@ -151,7 +150,7 @@ def main() -> int:
     parser.add_argument("--plugin", help="own_code_plugin.cc, compiled")
     parser.add_argument("--precompiled", help="headers of libraries, compiled for C++23")
     parser.add_argument("--passed", type=Path, help="skip the units of this record, and write it anew")
-    parser.add_argument("--turn", action="store_true", help="only the units that recent commits have changed, and a third of the others")
+    parser.add_argument("--turn", action="store_true", help="only the units that recent commits have changed, and a tenth of the others")
     parser.add_argument("build", type=Path)
     parser.add_argument("header_filter")
     parser.add_argument("files", type=Path, nargs="*")
