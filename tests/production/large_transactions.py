@@ -1,5 +1,8 @@
 """A transaction may be large. Its statements stay cheap, and its commit takes effect whole or not at all."""
+import os
 import random
+import signal
+import threading
 from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from operator import itemgetter
@@ -60,6 +63,25 @@ def commit_in_pieces(site: Site) -> None:
     texts = cluster.mongo().shop.texts
     expect_code(TOO_LARGE, lambda: _in_transaction(texts, lambda session: texts.update_many({}, {"$set": {"old": False}}, session=session)))
     assert texts.count_documents({"old": True}) == 300
+
+
+def outwait_a_slow_shard(site: Site) -> None:
+    """The shard holds up a statement and the commit, each for longer than their size would allow."""
+    cluster, shop = _start(site, "--replicas", "1")
+    shop.client.admin.command("shardCollection", "shop.seats", key={"_id": "hashed"})
+    shop.seats.insert_many({"_id": number} for number in range(MANY))
+
+    def hold_up(seconds: float) -> None:
+        os.kill(cluster.processes["s2-a"]["pid"], signal.SIGSTOP)
+        threading.Timer(seconds, os.kill, [cluster.processes["s2-a"]["pid"], signal.SIGCONT]).start()
+
+    def sell(session: Any) -> None:
+        hold_up(6)
+        shop.seats.update_many({}, {"$set": {"sold": True}}, session=session)
+        hold_up(4)
+
+    _in_transaction(shop.seats, sell)
+    assert shop.seats.count_documents({"sold": True}) == MANY
 
 
 def see_their_changes_through_moves_and_failovers(site: Site) -> None:

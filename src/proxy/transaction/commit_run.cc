@@ -23,6 +23,18 @@ namespace {
 constexpr std::chrono::milliseconds kPatienceWithCommit{2000};
 constexpr size_t kCommitBytesPerMs = 4096;
 constexpr size_t kCommitDocumentsPerMs = 16;
+constexpr int kMostSlownessOfACommit = 20;
+constexpr std::chrono::seconds kMostPatienceForAge{60};
+
+// On an overloaded machine, each attempt would run out of a time that depends only on its size. There the statements were slow
+// too, so the age of the transaction counts. It hardly does for a small one, whose client may just have been idle.
+std::chrono::milliseconds PatienceWith(const WriteSet& changes, std::chrono::nanoseconds age) {
+  const std::chrono::milliseconds for_size((changes.bytes() + changes.bytes_of_writes()) / kCommitBytesPerMs +
+                                           changes.documents() / kCommitDocumentsPerMs);
+  return kPatienceWithCommit + for_size +
+         std::min<std::chrono::milliseconds>({std::chrono::floor<std::chrono::milliseconds>(age),
+                                              kMostSlownessOfACommit * for_size, kMostPatienceForAge});
+}
 
 absl::Status PlacementIsGone() {
   return rpc::SnapshotUnavailable(
@@ -59,10 +71,7 @@ class CommitRun : public std::enable_shared_from_this<CommitRun> {
     const bool is_large =
         transaction_->knows_version_02_ &&
         (transaction_->changes_.Exceeds(sizes.whole) || transaction_->changes_.bytes_of_writes() > sizes.whole.bytes);
-    patience_ = kPatienceWithCommit +
-                std::chrono::milliseconds((transaction_->changes_.bytes() + transaction_->changes_.bytes_of_writes()) /
-                                              kCommitBytesPerMs +
-                                          transaction_->changes_.documents() / kCommitDocumentsPerMs);
+    patience_ = PatienceWith(transaction_->changes_, Now() - transaction_->began_);
     if (placement_)
       pieces_ = transaction_->changes_.Divide(*placement_, is_large ? std::optional(sizes.piece) : std::nullopt);
     lock.unlock();
