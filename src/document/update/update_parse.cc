@@ -88,6 +88,18 @@ absl::Status ParseElements(ValueView operand, UpdateAction* action) {
   return absl::OkStatus();
 }
 
+// To encode each value once is far cheaper than to compare the values themselves, above all with a collation.
+std::vector<Value> SortedElements(ValueView array, Collation collation) {
+  std::vector<std::pair<std::string, ValueView>> keyed;
+  for (const Field& element : Fields(array.AsDocument()))
+    keyed.emplace_back(collation.EncodeKey(element.value), element.value);
+  std::ranges::stable_sort(keyed, {}, &std::pair<std::string, ValueView>::first);
+  std::vector<Value> elements;
+  elements.reserve(keyed.size());
+  for (const auto& [key, value] : keyed) elements.emplace_back(value);
+  return elements;
+}
+
 absl::Status ParseBits(ValueView operand, UpdateAction* action) {
   using Op = BitStep::Op;
   if (operand.type() != Type::kDocument || Fields(operand.AsDocument()).begin() == std::default_sentinel) {
@@ -154,9 +166,7 @@ absl::Status ParseOperand(ValueView operand, UpdateAction* action) {
     }
     case ActionKind::kPullAll:
       if (operand.type() != Type::kArray) return WrongOperand(*action, " needs an array");
-      for (const Field& element : Fields(operand.AsDocument())) action->elements.emplace_back(element.value);
-      std::ranges::sort(action->elements,
-                        [action](ValueView x, ValueView y) { return action->collation.Compare(x, y) < 0; });
+      action->elements = SortedElements(operand, action->collation);
       break;
     case ActionKind::kBit:
       return ParseBits(operand, action);
