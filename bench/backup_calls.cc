@@ -20,7 +20,7 @@ absl::StatusOr<double> SecondsOf(const std::function<absl::Status()>& work) {
 }
 
 absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::filesystem::path& folder) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, archive::OpenBackupStore(folder, "", kBackupPatience, nullptr));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, archive::OpenBackupStore(folder, {}, kBackupPatience, nullptr));
   tools::BackupMaker maker(&client, store.get(), {.place = folder}, {.deadline = kBackupPatience}, TellNobody,
                            [](const std::string&) {});
   TERRANE_RETURN_IF_ERROR(maker.Begin());
@@ -28,7 +28,7 @@ absl::StatusOr<tools::MadeBackup> BackUp(client::Client& client, const std::file
 }
 
 absl::Status RestoreFrom(client::Client& client, const std::filesystem::path& folder) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, archive::OpenBackupStore(folder, "", kBackupPatience, nullptr));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, archive::OpenBackupStore(folder, {}, kBackupPatience, nullptr));
   return tools::Restore(client, *store, {}, TellNobody).status();
 }
 

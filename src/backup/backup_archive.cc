@@ -104,7 +104,7 @@ absl::StatusOr<v1::BackupArchive> PeekAtArchive(const BackupStore& store) {
   return archive;
 }
 
-absl::Status WriteArchive(BackupStore& store, v1::BackupArchive archive) {
+absl::StatusOr<bool> WriteArchive(BackupStore& store, v1::BackupArchive archive, const BackupStore::Version& expected) {
   const bool is_for_older_programs =
       !store.seal().encrypts() && std::ranges::none_of(archive.bases(), IsWrittenByShards);
   archive.set_format(is_for_older_programs ? kArchiveFormat : kShardFilesFormat);
@@ -115,7 +115,7 @@ absl::Status WriteArchive(BackupStore& store, v1::BackupArchive archive) {
   if (store.seal().encrypts()) archive.set_signature(store.seal().Sign(DeterministicBytes(archive)));
   archive.set_crc32c(ChecksumOfMessage(archive));
   TERRANE_ASSIGN_OR_RETURN(const std::string json, ManifestJson(archive));
-  return store.Write(kManifestName, json);
+  return store.WriteIf(kManifestName, json, expected);
 }
 
 absl::StatusOr<uint32_t> WriteArchiveFile(BackupStore& store, const v1::ArchivedBase& base, ArchiveFile kind,

@@ -39,7 +39,8 @@ absl::Status UseSecret(BackupStore& store, std::string_view secret);
 absl::StatusOr<v1::BackupArchive> ReadArchive(const BackupStore& store);
 // The same without a look at key and signature.
 absl::StatusOr<v1::BackupArchive> PeekAtArchive(const BackupStore& store);
-absl::Status WriteArchive(BackupStore& store, v1::BackupArchive archive);
+// As BackupStore::WriteIf.
+absl::StatusOr<bool> WriteArchive(BackupStore& store, v1::BackupArchive archive, const BackupStore::Version& expected);
 
 // Write and read the .pb files of a base. Both return the checksum.
 absl::StatusOr<uint32_t> WriteArchiveFile(BackupStore& store, const v1::ArchivedBase& base, ArchiveFile kind,

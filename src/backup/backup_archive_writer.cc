@@ -6,6 +6,11 @@
 #include "common/base/status.h"
 
 namespace terrane::tools {
+namespace {
+
+constexpr int kAttemptsBesideAnotherWriter = 10;
+
+}  // namespace
 
 ArchiveWriter::ArchiveWriter(BackupStore* store, std::string cluster)
     : store_(*store), cluster_(std::move(cluster)), number_(std::hash<std::string>()(NewUniqueBytes())) {
@@ -14,6 +19,15 @@ ArchiveWriter::ArchiveWriter(BackupStore* store, std::string cluster)
 
 absl::Status ArchiveWriter::Begin() {
   MutexLock lock(mutex_);
+  for (int attempt = 0; attempt < kAttemptsBesideAnotherWriter; ++attempt) {
+    TERRANE_ASSIGN_OR_RETURN(const bool has_begun, TryToBegin());
+    if (has_begun) return absl::OkStatus();
+  }
+  return FailedPrecondition("another backup is writing to ", PathOf(""), "; wait for its end, or stop it");
+}
+
+absl::StatusOr<bool> ArchiveWriter::TryToBegin() {
+  TERRANE_ASSIGN_OR_RETURN(const Version version, store_.VersionOf(kManifestName));
   absl::StatusOr<v1::BackupArchive> archive = ReadArchive(store_);
   if (absl::IsNotFound(archive.status())) {
     TERRANE_ASSIGN_OR_RETURN(const bool empty, store_.IsEmpty());
@@ -30,7 +44,7 @@ absl::Status ArchiveWriter::Begin() {
                               cluster_, "; choose a new place");
   }
   archive->set_writer(number_);
-  return WriteArchive(store_, *std::move(archive));
+  return WriteArchive(store_, *std::move(archive), version);
 }
 
 absl::StatusOr<v1::BackupArchive> ArchiveWriter::LoadLocked() const {
@@ -52,9 +66,13 @@ absl::StatusOr<v1::ArchivedBase> ArchiveWriter::LastBase() const {
 
 absl::Status ArchiveWriter::Change(const std::function<void(v1::BackupArchive&)>& change) {
   MutexLock lock(mutex_);
+  TERRANE_ASSIGN_OR_RETURN(const Version version, store_.VersionOf(kManifestName));
   TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive, LoadLocked());
   change(archive);
-  return WriteArchive(store_, std::move(archive));
+  TERRANE_ASSIGN_OR_RETURN(const bool is_written, WriteArchive(store_, std::move(archive), version));
+  if (is_written) return absl::OkStatus();
+  TERRANE_RETURN_IF_ERROR(LoadLocked().status());
+  return Aborted("an earlier write to ", PathOf(kManifestName), " has arrived late");
 }
 
 absl::Status ArchiveWriter::ChangeLastBase(const std::function<void(v1::ArchivedBase&)>& change) {
@@ -64,8 +82,14 @@ absl::Status ArchiveWriter::ChangeLastBase(const std::function<void(v1::Archived
 }
 
 absl::Status ArchiveWriter::Write(const std::string& name, std::string_view content) {
-  TERRANE_RETURN_IF_ERROR(Load().status());
-  return store_.Write(name, content);
+  Version version = kNoFile;  // unless an interrupted command has left the file
+  for (int attempt = 0; attempt < kAttemptsBesideAnotherWriter; ++attempt) {
+    TERRANE_RETURN_IF_ERROR(Load().status());
+    TERRANE_ASSIGN_OR_RETURN(const bool is_written, store_.WriteIf(name, content, version));
+    if (is_written) return absl::OkStatus();
+    TERRANE_ASSIGN_OR_RETURN(version, store_.VersionOf(name));
+  }
+  return Aborted("another program keeps changing ", PathOf(name));
 }
 
 absl::Status ArchiveWriter::Remove(const std::string& name) {

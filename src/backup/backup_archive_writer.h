@@ -13,7 +13,8 @@
 namespace terrane::tools {
 
 // S3 has no locks. So each command puts its own number into the manifest, and looks at it before each write. Once another
-// command has done the same, all writes fail with kFailedPrecondition. Thread-safe.
+// command has done the same, all writes fail with kFailedPrecondition. A write that is on its way by then must not replace a file
+// of the other command. So each one expects the version that its file had before that look. Thread-safe.
 class ArchiveWriter final : public BackupStore {
  public:
   ArchiveWriter(BackupStore* store, std::string cluster);
@@ -40,6 +41,8 @@ class ArchiveWriter final : public BackupStore {
   absl::Status Remove(const std::string& name) override;
 
  private:
+  // False: the manifest has changed meanwhile.
+  absl::StatusOr<bool> TryToBegin() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::StatusOr<v1::BackupArchive> LoadLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   BackupStore& store_;

@@ -24,6 +24,7 @@ constexpr std::chrono::seconds kBetweenChangesOfABase(10);
 constexpr std::chrono::milliseconds kBetweenSignsOfLife(1000);
 // Long enough for an election. A shard that is down should not keep the operator waiting for the whole deadline.
 constexpr std::chrono::milliseconds kTimeToFindShards(10'000);
+constexpr std::chrono::minutes kAfterARefusedRemoval(10);
 
 void GiveSignOfLife(client::Client& client, const v1::ArchivedBase& base) {
   const client::CallOptions call{.deadline = kBetweenSignsOfLife};
@@ -70,6 +71,9 @@ absl::Status BackupMaker::Begin() {
     return FailedPrecondition(store_.seal().encrypts() ? "an encrypted backup" : "--max-rate", " needs feature level ",
                               kVersion02Level, "; see terrane upgrade status");
   }
+  // An older shard would store its files without that.
+  if (catalog.feature_level() < kVersion03Level && !store_.Describe().encryption().empty())
+    wishes_.jobs.through_command = true;
   bool streams = catalog.feature_level() >= kChangeStreamsLevel;
   if (streams) {
     client::CallOptions first = call_;
@@ -108,9 +112,20 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
   extended->relayed_bytes = jobs_->relayed_bytes() - relayed_before;
   TellCluster(*extended);
   if (wishes_.keep) {
-    TERRANE_ASSIGN_OR_RETURN(extended->pruned, PruneArchive(*archive_, *wishes_.keep));
+    TERRANE_ASSIGN_OR_RETURN(extended->pruned, Prune(*wishes_.keep));
   }
   return extended;
+}
+
+absl::StatusOr<std::vector<v1::ArchivedBase>> BackupMaker::Prune(std::chrono::milliseconds keep) {
+  TERRANE_ASSIGN_OR_RETURN(std::vector<v1::ArchivedBase> bases, DropOutdatedBases(*archive_, keep));
+  if (bases.empty() && std::chrono::steady_clock::now() < next_removal_) return bases;
+  const absl::Status removed = RemoveFilesOfDroppedBases(*archive_);
+  if (absl::IsCancelled(removed)) return removed;
+  if (removed.ok()) return bases;
+  warn_(StrCat("the backup is complete, but the files of old bases stay until a later try: ", MessageOf(removed)));
+  next_removal_ = std::chrono::steady_clock::now() + kAfterARefusedRemoval;
+  return std::vector<v1::ArchivedBase>();
 }
 
 void BackupMaker::TellCluster(const MadeBackup& made) {
@@ -224,7 +239,8 @@ absl::Status BackupMaker::BeginBase(const v1::BackupArchive& archive) {
     base.set_number(last.number() + (replaces ? 0 : 1));
     by_shards ? base.set_until_time(opened.complete_time()) : base.set_resume_token(opened.resume_token());
   }));
-  if (replaces) TERRANE_RETURN_IF_ERROR(RemoveFilesOfBase(*archive_, last.number(), nullptr));
+  // What stays does no harm, because only the files that the new base lists will count.
+  if (replaces) RemoveFilesOfBase(*archive_, last.number(), nullptr).IgnoreError();
   // A write from before the stream may still be in a shard's log. Reading the stream waits until it is applied, so the
   // copy cannot miss it.
   return AddChanges(/*tells=*/true);
@@ -233,7 +249,7 @@ absl::Status BackupMaker::BeginBase(const v1::BackupArchive& archive) {
 absl::Status BackupMaker::KeepPieces(const v1::ArchivedBase& base, const google::protobuf::Message& pieces,
                                      uint32_t files) {
   TERRANE_ASSIGN_OR_RETURN(const v1::ArchivedBase stored, archive_->LastBase());
-  TERRANE_RETURN_IF_ERROR(WriteArchiveFile(store_, base, ArchiveFile::kPiece, stored.pieces() + 1, pieces).status());
+  TERRANE_RETURN_IF_ERROR(WriteArchiveFile(*archive_, base, ArchiveFile::kPiece, stored.pieces() + 1, pieces).status());
   return archive_->ChangeLastBase([&](v1::ArchivedBase& changed) {
     changed.set_pieces(stored.pieces() + 1);
     changed.set_document_files(files);

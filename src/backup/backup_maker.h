@@ -63,6 +63,8 @@ class BackupMaker {
   absl::Status KeepPieces(const v1::ArchivedBase& base, const google::protobuf::Message& pieces, uint32_t files);
   absl::StatusOr<v1::BackupManifest> CopyWhileArchiving(const v1::ArchivedBase& base);
   absl::StatusOr<v1::BackupManifest> FinishBase(const v1::ArchivedBase& base);
+  // Returns the bases that are gone. It only warns of files that it cannot remove.
+  absl::StatusOr<std::vector<v1::ArchivedBase>> Prune(std::chrono::milliseconds keep);
   void TellCluster(const MadeBackup& made);
 
   client::Client& client_;
@@ -72,7 +74,8 @@ class BackupMaker {
   const Tell tell_;
   const std::function<void(const std::string&)> warn_;
   std::optional<ArchiveWriter> archive_;
-  std::optional<ShardJobs> jobs_;  // with archive_
+  std::optional<ShardJobs> jobs_;                       // with archive_
+  std::chrono::steady_clock::time_point next_removal_;  // of files that the store has refused to remove
   bool has_checked_files_ = false;
   bool extends_previous_ = true;  // while a base is copied, so that the two leave no gap
   int64_t changes_ = 0;           // of this Make

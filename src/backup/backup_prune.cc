@@ -42,23 +42,28 @@ std::vector<v1::ArchivedBase> OutdatedBases(const v1::BackupArchive& archive, st
   return bases;
 }
 
-absl::StatusOr<std::vector<v1::ArchivedBase>> PruneArchive(ArchiveWriter& archive, std::chrono::milliseconds keep) {
+absl::StatusOr<std::vector<v1::ArchivedBase>> DropOutdatedBases(ArchiveWriter& archive,
+                                                                std::chrono::milliseconds keep) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive before, archive.Load());
   std::vector<v1::ArchivedBase> outdated = OutdatedBases(before, keep);
-  if (before.bases().empty()) return outdated;
-  const auto count = static_cast<int>(outdated.size());
-  if (count > 0)
+  if (const auto count = static_cast<int>(outdated.size()); count > 0)
     TERRANE_RETURN_IF_ERROR(
         archive.Change([count](v1::BackupArchive& changed) { changed.mutable_bases()->DeleteSubrange(0, count); }));
-  // The oldest folder goes first, so those that an earlier call has left end just before the first base.
-  uint32_t number = before.bases(0).number();
+  return outdated;
+}
+
+absl::Status RemoveFilesOfDroppedBases(ArchiveWriter& archive) {
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive manifest, archive.Load());
+  if (manifest.bases().empty()) return absl::OkStatus();
+  // The oldest folder goes first, so those that are left end just before the first base.
+  const uint32_t first = manifest.bases(0).number();
+  uint32_t number = first;
   for (; number > 1; --number) {
     TERRANE_ASSIGN_OR_RETURN(const BackupStore::Sizes left, archive.List(FolderOfNumber(number - 1)));
     if (left.empty()) break;
   }
-  for (; number < before.bases(count).number(); ++number)
-    TERRANE_RETURN_IF_ERROR(RemoveFilesOfBase(archive, number, nullptr));
-  return outdated;
+  for (; number < first; ++number) TERRANE_RETURN_IF_ERROR(RemoveFilesOfBase(archive, number, nullptr));
+  return absl::OkStatus();
 }
 
 }  // namespace terrane::tools

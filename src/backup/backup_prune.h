@@ -17,7 +17,9 @@ absl::Status RemoveFilesOfBase(BackupStore& store, uint32_t base,
 // Those that no moment within `keep` before the archive's last one needs. The last finished base always stays. Pure.
 std::vector<v1::ArchivedBase> OutdatedBases(const v1::BackupArchive& archive, std::chrono::milliseconds keep);
 
-// Removes them from the manifest, and then their files, together with those that an interrupted call has left. Returns the bases.
-absl::StatusOr<std::vector<v1::ArchivedBase>> PruneArchive(ArchiveWriter& archive, std::chrono::milliseconds keep);
+// Removes them from the manifest, and returns them.
+absl::StatusOr<std::vector<v1::ArchivedBase>> DropOutdatedBases(ArchiveWriter& archive, std::chrono::milliseconds keep);
+// Also those that an earlier call has left.
+absl::Status RemoveFilesOfDroppedBases(ArchiveWriter& archive);
 
 }  // namespace terrane::tools

@@ -295,7 +295,8 @@ TEST(PruneTest, AlsoRemovesWhatAnInterruptedCallHasLeft) {
                   .ok());
   for (const char* name : {"base-1/a", "base-2/a", "base-2/b", "base-2/c", "base-3/a"})
     ASSERT_TRUE(store.Write(name, "x").ok());
-  EXPECT_EQ(PruneArchive(writer, {}).value().size(), 1U);
+  EXPECT_EQ(DropOutdatedBases(writer, {}).value().size(), 1U);
+  EXPECT_TRUE(RemoveFilesOfDroppedBases(writer).ok());
   EXPECT_EQ(store.List("base-").value(), (BackupStore::Sizes{{"base-3/a", 1}}));
   EXPECT_EQ(writer.Load().value().bases_size(), 1);
 }

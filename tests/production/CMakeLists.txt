@@ -12,7 +12,8 @@ endforeach()
 set_tests_properties(production.ServeStaysOnLoopbackWithoutTlsAndUsers production.AnswersOverloadByName
                      PROPERTIES RUN_SERIAL TRUE)
 set(with_node production.ConsoleShowsAndMovesChunks production.ResumesABackupIntoS3
-              production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap)
+              production.BackupOutlastsABusyStoreAndItsKeys production.PrunesAnArchiveWithoutAGap
+              production.BackupTakesTheKeysOfRoles)
 set_tests_properties(${with_node} PROPERTIES FIXTURES_REQUIRED driver_packages)
 foreach(release ${TERRANE_RELEASES})
   set_tests_properties(production.CommandsOf${release}Work PROPERTIES FIXTURES_REQUIRED release_${release})

@@ -14,12 +14,12 @@ from s3_store import BUCKET, KEY, S3Store
 from site_of_test import SOURCE, Site, free_address, outside_program, wait_until
 
 
-def start_minio(site: Site) -> None:
+def start_minio(site: Site, **variables: str) -> None:
     """It has the bucket "bucket". Puts its address and keys into the environment of the site."""
     address = free_address()
     (site.work / "minio/bucket").mkdir(parents=True)
     site.spawn([str(outside_program("TERRANE_MINIO")), "server", "--address", address, "minio"], "minio.log", MINIO_ROOT_USER="tester",
-               MINIO_ROOT_PASSWORD="test secret", MINIO_UPDATE="off", MINIO_BROWSER="off", MINIO_CALLHOME_ENABLE="off")
+               MINIO_ROOT_PASSWORD="test secret", MINIO_UPDATE="off", MINIO_BROWSER="off", MINIO_CALLHOME_ENABLE="off", **variables)
     site.environment |= {"AWS_ENDPOINT_URL": f"http://{address}", "AWS_ACCESS_KEY_ID": "tester", "AWS_SECRET_ACCESS_KEY": "test secret"}
     wait_until(lambda: "holds no finished backup" in site.attempt("backup", "list", "s3://bucket/none").stderr, "MinIO answers")
 

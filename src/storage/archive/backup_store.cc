@@ -8,14 +8,14 @@
 
 namespace terrane::archive {
 
-absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const S3Options& s3,
                                                              std::chrono::milliseconds patience,
                                                              std::function<bool()> cancelled) {
-  if (place.starts_with(kS3Scheme)) return OpenS3Store(place, s3_endpoint, patience, std::move(cancelled));
+  if (place.starts_with(kS3Scheme)) return OpenS3Store(place, s3, patience, std::move(cancelled));
   if (place.empty() || place.starts_with("s3:") || place.find("://") != std::string::npos)
     return InvalidArgument("the place of the backup is '", place, "'; expected a directory or s3://BUCKET/PREFIX");
-  if (!s3_endpoint.empty())
-    return InvalidArgument("--s3-endpoint is given, but ", place, " is a directory; expected s3://BUCKET/PREFIX");
+  if (!s3.AnyGiven().empty())
+    return InvalidArgument(s3.AnyGiven(), " is given, but ", place, " is a directory; expected s3://BUCKET/PREFIX");
   return OpenDirectoryStore(place);
 }
 

@@ -7,11 +7,13 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
 #include "absl/status/statusor.h"
+#include "storage/archive/s3_place.h"
 #include "storage/archive/seal.h"
 #include "terrane/v1/backup_jobs.pb.h"
 
@@ -22,6 +24,9 @@ class BackupStore {
  public:
   static constexpr size_t kWholeFile = SIZE_MAX;
   using Sizes = std::map<std::string, int64_t>;
+  // Changes with the content of a file. Empty: the store does not tell.
+  using Version = std::optional<std::string>;
+  static constexpr std::nullopt_t kNoFile = std::nullopt;
 
   virtual ~BackupStore() = default;
 
@@ -40,6 +45,13 @@ class BackupStore {
   virtual absl::Status BeginWriting() = 0;
   // Creates or replaces a file in one step. Durable on return.
   virtual absl::Status Write(const std::string& name, std::string_view content) = 0;
+  // These two keep out the late writes of another command. A store whose BeginWriting does that needs neither.
+  virtual absl::StatusOr<Version> VersionOf(const std::string& /*name*/) const { return Version(""); }
+  // False: the file has another version, and stays as it is.
+  virtual absl::StatusOr<bool> WriteIf(const std::string& name, std::string_view content, const Version& /*expected*/) {
+    if (absl::Status status = Write(name, content); !status.ok()) return status;
+    return true;
+  }
   // A missing file is no error. Also removes an empty folder.
   virtual absl::Status Remove(const std::string& name) = 0;
 
@@ -51,9 +63,9 @@ class BackupStore {
   Seal seal_;
 };
 
-// `place` is a path or s3://BUCKET/PREFIX. For the latter, the environment gives the keys, and the endpoint if `s3_endpoint`
-// is empty. Requests end with kCancelled when `cancelled` returns true; it may be null. Touches nothing yet.
-absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const std::string& s3_endpoint,
+// `place` is a path or s3://BUCKET/PREFIX. For the latter, it fetches the keys, and the environment completes `s3`.
+// Requests end with kCancelled when `cancelled` returns true; it may be null. Touches no file of the backup yet.
+absl::StatusOr<std::unique_ptr<BackupStore>> OpenBackupStore(const std::string& place, const S3Options& s3,
                                                              std::chrono::milliseconds patience,
                                                              std::function<bool()> cancelled);
 // The same without the environment. kNotFound: `place` names none.

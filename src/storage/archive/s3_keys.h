@@ -1,44 +1,47 @@
-// The keys that sign requests to S3. Those of a role expire, so a command may supply new ones.
+// Finds the keys that sign requests to S3, in the places and the order of docs/reference/s3.md. Those of a role expire, so it
+// also renews them.
 #pragma once
 
+#include <chrono>
+#include <functional>
 #include <memory>
 #include <string>
 #include <utility>
 
 #include "absl/status/statusor.h"
 #include "common/base/mutex.h"
+#include "storage/archive/aws_settings.h"
+#include "storage/archive/aws_signature.h"
 
 namespace terrane::archive {
 
-struct S3Keys {
-  std::string id;
-  std::string secret;
-  std::string session_token;
-  friend bool operator==(const S3Keys&, const S3Keys&) = default;
-};
-
-// Thread-safe.
+// Thread-safe; calls may block. Errors quote no key.
 class S3KeySource {
  public:
-  explicit S3KeySource(S3Keys keys = {}) : keys_(std::move(keys)) {}
-  // Takes the output of TERRANE_S3_KEYS_COMMAND, which has the form of AWS's credential_process. Without that variable,
-  // takes AWS's variables. Errors quote no key.
-  static absl::StatusOr<std::unique_ptr<S3KeySource>> FromEnvironment();
+  struct Found {
+    AwsKeys keys;
+    std::string origin;  // for messages: "the profile default"
+  };
+  using Search = std::function<absl::StatusOr<Found>()>;
 
-  S3Keys Get() const;
+  // Without `search`, the keys never change.
+  explicit S3KeySource(Found found, Search search = nullptr) : search_(std::move(search)), found_(std::move(found)) {}
+  static absl::StatusOr<std::unique_ptr<S3KeySource>> Find(const AwsSettings::Environment& environment,
+                                                           bool may_ask_instance);
+
+  // First tries to renew keys that expire soon.
+  Found Get();
   // The store has refused these keys. Returns whether there are others now.
-  absl::StatusOr<bool> Renew(const S3Keys& refused);
+  absl::StatusOr<bool> Renew(const AwsKeys& refused);
 
  private:
-  std::string command_;
-  mutable Mutex mutex_;
-  S3Keys keys_ ABSL_GUARDED_BY(mutex_);
+  const Search search_;
+  Mutex mutex_;
+  Found found_ ABSL_GUARDED_BY(mutex_);
+  std::chrono::steady_clock::time_point searched_ ABSL_GUARDED_BY(mutex_) = std::chrono::steady_clock::now();
 };
 
 // What a shell command prints, up to 64 KiB. Errors call it `name`.
 absl::StatusOr<std::string> OutputOfKeyCommand(const std::string& command, const std::string& name);
-
-// Empty: it is not set.
-std::string S3Variable(const char* name);
 
 }  // namespace terrane::archive

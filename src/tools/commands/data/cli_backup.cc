@@ -31,7 +31,7 @@ constexpr std::chrono::milliseconds kBetweenLooksForInterrupt(50);
 
 struct BackupOptions {
   std::string place;
-  std::string s3_endpoint;
+  archive::S3Options s3;
   std::optional<std::string> key_file;
   std::optional<std::string> key_command;
   JobWishes jobs;
@@ -83,7 +83,7 @@ absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
 absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const BackupOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(
       std::unique_ptr<BackupStore> store,
-      archive::OpenBackupStore(options.place, options.s3_endpoint, cli.deadline.value_or(std::chrono::minutes(1)),
+      archive::OpenBackupStore(options.place, options.s3, cli.deadline.value_or(std::chrono::minutes(1)),
                                BackupIsInterrupted));
   if (!options.key_file && !options.key_command) return store;
   TERRANE_ASSIGN_OR_RETURN(const std::string secret, SecretOfBackup(options));
@@ -285,7 +285,8 @@ absl::StatusOr<int> PruneBackup(Cli& cli, const BackupOptions& options) {
     ArchiveWriter writer(store.get(), archive.cluster());
     TERRANE_RETURN_IF_ERROR(writer.BeginWriting());
     TERRANE_RETURN_IF_ERROR(writer.Begin());
-    TERRANE_ASSIGN_OR_RETURN(bases, PruneArchive(writer, keep));
+    TERRANE_ASSIGN_OR_RETURN(bases, DropOutdatedBases(writer, keep));
+    TERRANE_RETURN_IF_ERROR(RemoveFilesOfDroppedBases(writer));
   }
   ShowPruned(cli, bases, options.dry_run ? "would remove" : "removed");
   if (bases.empty() && !cli.json)
@@ -339,8 +340,12 @@ void AddBackupCommands(Command& root, Cli& cli) {
   const auto options = std::make_shared<BackupOptions>();
   const auto add_place = [&options](Command& command) {
     command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
-    command.Add("--s3-endpoint", &options->s3_endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
+    command.Add("--s3-endpoint", &options->s3.endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
         .Type("URL");
+    command.Add("--s3-addressing", &options->s3.addressing, "path, or virtual for the bucket in the host name")
+        .Type("STYLE");
+    command.Add("--s3-instance-role", &options->s3.instance_role,
+                "Without other keys, use the role of this EC2 instance");
     const auto set = [](std::optional<std::string>* target) {
       return [target](const std::string& text) {
         *target = text;
@@ -350,6 +355,13 @@ void AddBackupCommands(Command& root, Cli& cli) {
     command.Add("--key-file", "FILE", "The backup is encrypted with the key in this file", set(&options->key_file));
     command.Add("--key-command", "COMMAND", "The same with a shell command that prints the key",
                 set(&options->key_command));
+  };
+  const auto add_write_options = [&options](Command& command) {
+    command
+        .Add("--s3-encryption", &options->s3.encryption,
+             "The store encrypts new files: AES256, aws:kms or aws:kms:dsse")
+        .Type("KIND");
+    command.Add("--s3-kms-key", &options->s3.kms_key, "The store encrypts them with this key of KMS").Type("ID");
   };
   const auto add_job_options = [&options](Command& command) {
     command.Add("--max-rate", "SIZE", "Each shard stores or fetches at most so much in a second, such as 100MB",
@@ -371,6 +383,7 @@ void AddBackupCommands(Command& root, Cli& cli) {
   group.ListedAs(kCopiesListing).Hint("To bring back all of it, or one collection: terrane restore FOLDER");
   Command& create =
       add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
+  add_write_options(create);
   add_job_options(create);
   create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
   create.Add("--new-base", &options->wishes.new_base, "Copy all documents again, so that older bases can be pruned");
@@ -379,6 +392,7 @@ void AddBackupCommands(Command& root, Cli& cli) {
       AddCommand(group, cli, "prune", "Remove the bases that only older moments need", options, PruneBackup);
   prune.Example("terrane backup prune /backups/shop --keep 168h");
   add_place(prune);
+  add_write_options(prune);
   prune.Add("--keep", &options->wishes.keep, "The moments of this time before the last one stay").Required();
   prune.Add("--dry-run", &options->dry_run, "Only show what would be removed");
   add(group, "list", "Show which moments a backup can restore", ListBackups);
