@@ -1,5 +1,5 @@
 # Alert rules for Prometheus. Name this file under rule_files, and scrape every process in a job named terrane.
-# docs/operations/monitoring.md describes the metrics.
+# docs/reference/metrics.md describes the metrics.
 groups:
   - name: terrane
     rules:
@@ -15,6 +15,29 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Group {{ $labels.group }} has no leader. Run terrane status."
+      - alert: TerraneMetadataServiceDown
+        expr: count by (job) (up{job="terrane"}) unless on (job) terrane_cluster_problems
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "No leader of the metadata service answers. Run terrane status."
+      - alert: TerraneChunksUnavailable
+        expr: max by (job) (terrane_cluster_unavailable_chunks) > 0
+        for: 30s
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} chunks cannot be read or written. Run terrane status."
+      - alert: TerraneRequestsFail
+        expr: sum by (job) (increase(terrane_proxy_failed_requests_total[2m])) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: "Applications keep getting errors that are not their fault. Run terrane status."
+      - alert: TerraneProofFailed
+        expr: max by (job) (terrane_cluster_failed_proofs) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "A move was aborted because its copy differed from its source. terrane status names it."
       - alert: TerraneHasProblems
         expr: max by (job) (terrane_cluster_problems) > 0
         for: 2m

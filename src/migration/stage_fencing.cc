@@ -71,8 +71,9 @@ void PlanFencing(StageContext& context) {
   // The target has refused K, because the digests differ. Equal counts would prove nothing (trap T29), so the move
   // ends, and the source continues to serve.
   if (seen.step(StepKind::kComplete).error.code() == absl::StatusCode::kDataLoss) {
-    return context.EndAttempt(/*abort=*/true, StrCat("source and target differ at the fence: ",
-                                                     FromAbsl(seen.step(StepKind::kComplete).error.message())));
+    return context.EndAttempt(
+        /*abort=*/true,
+        StrCat(kCopiesDiffer, " at the fence: ", FromAbsl(seen.step(StepKind::kComplete).error.message())));
   }
   // The target would have to write earlier times than the source did. Let the writers continue at once.
   if (rpc::ReasonOf(seen.step(StepKind::kComplete).error) == v1::ErrorDetail::CLOCK_AHEAD) {

@@ -214,8 +214,8 @@ void PlanVerifying(StageContext& context) {
     if (seen.verify->equal() && waits) return has_indexes ? WaitForWish(context) : void();
     if (seen.verify->equal()) return has_indexes && HasMirrored(context) ? PlanSwitch(context) : void();
     if (seen.verify_restarts >= kVerifyRestarts) {
-      return context.EndAttempt(/*abort=*/true, StrCat("source and target differ, even after ",
-                                                       seen.verify->repaired_size(), " ranges were copied again",
+      return context.EndAttempt(/*abort=*/true, StrCat(kCopiesDiffer, ", even after ", seen.verify->repaired_size(),
+                                                       " ranges were copied again",
                                                        seen.verify->error().empty() ? "" : ": ", seen.verify->error()));
     }
   } else if (seen.verify && !seen.verify->error().empty()) {

@@ -58,6 +58,11 @@ bool BeforeCommit(Stage stage);
 
 // A way back that keeps the old copy up to date, and is not asked to switch.
 bool WaitsForWish(const v1::Migration& record);
+// How the reason of a move begins that was aborted because its copy was wrong.
+inline constexpr std::string_view kCopiesDiffer = "source and target differ";
+inline bool HasFailedItsProof(const v1::Migration& record) {
+  return record.reason().contains(kCopiesDiffer);
+}
 // The number of the present attempt, without those that a pause has ended. A way back counts from its latest wish.
 uint32_t TriesOf(const v1::Migration& record);
 

@@ -113,6 +113,10 @@ std::string StageName(Migration::Stage stage) {
 }
 
 std::string StateText(const Migration& migration) {
+  if (migration.reverses() != 0 && migration.wish() == Migration::NO_WISH) {
+    if (migration.stage() == Migration::VERIFYING) return "stands by";
+    if (migration.stage() == Migration::ABORTED) return "closed";
+  }
   const std::string stage = StageName(migration.stage());
   return migration.paused() ? StrCat("paused (", stage, ")") : stage;
 }

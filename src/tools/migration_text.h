@@ -13,7 +13,7 @@ namespace terrane::tools {
 bool HasEnded(const terrane::v1::Migration& migration);
 // "catching up"
 std::string StageName(terrane::v1::Migration::Stage stage);
-// The same, or "paused (copying)".
+// The same, or "paused (copying)". A way back that nobody has asked for "stands by", or is "closed".
 std::string StateText(const terrane::v1::Migration& migration);
 
 // "copying      [####----]  66 MB   118 MB/s   full speed": the current state, on one line.

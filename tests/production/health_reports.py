@@ -159,6 +159,10 @@ def diagnosis_has_no_documents_or_secrets(site: Site) -> None:
 ALERTS = {
     "TerraneProcessDown": [("up", "1", "0")],
     "TerraneGroupHasNoLeader": [("terrane_raft_leader", "1", "0")],
+    "TerraneMetadataServiceDown": [("up", "leads", "1")],
+    "TerraneChunksUnavailable": [("terrane_cluster_unavailable_chunks", "0", "1")],
+    "TerraneRequestsFail": [("terrane_proxy_failed_requests_total", "7", "7+1")],
+    "TerraneProofFailed": [("terrane_cluster_failed_proofs", "0", "1")],
     "TerraneHasProblems": [("terrane_cluster_problems", "0", "1")],
     "TerraneElectsOften": [("terrane_raft_term", "5+1", "5+2")],
     "TerraneReplicaSilent": [("terrane_raft_member_silence_seconds", "9", "11")],
@@ -180,6 +184,8 @@ def alert_rules_fire_only_on_faults(site: Site) -> None:
     def case(alert: str, metric: str, value: str, fires: bool) -> dict[str, Any]:
         labels = '{job="terrane", instance="db1:7480", group="s1"}'
         series = {"terrane_replica_disk_size_bytes": "100+0", metric: value if "+" in value else f"{value}+0"}
+        if value == "leads":  # the process answers, and has the metrics of a leader
+            series |= {metric: "1+0", "terrane_cluster_problems": "0+0"}
         return {"name": f"{alert} at {value}", "interval": "1m",
                 "input_series": [{"series": name + labels, "values": f"{values}x20"} for name, values in series.items()],
                 "promql_expr_test": [{"expr": f'count(ALERTS{{alertname="{alert}", alertstate="firing"}})', "eval_time": "20m",

@@ -16,6 +16,7 @@ import traceback
 from collections.abc import Callable
 from pathlib import Path
 
+import alarms
 import archives
 import audit_lines
 import backups
@@ -96,6 +97,7 @@ import rights
 import rivals
 import roles
 import runbooks
+import s3_setups
 import schema_moves
 import schema_races
 import schemas
@@ -253,6 +255,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "NodesJoinAndRecoverUnderTlsAndUsers": serve.nodes_join_and_recover,
     "PrometheusAnswersTheDashboard": monitoring.prometheus_answers_the_dashboard,
     "AlertRulesFireOnlyOnFaults": health_reports.alert_rules_fire_only_on_faults,
+    "MetricsCountAnOutage": alarms.metrics_count_an_outage,
+    "LostRegionIsOneProblem": alarms.lost_region_is_one_problem,
     "StatusNamesFaultsAlsoWithoutAMajority": health_reports.status_names_faults_also_without_a_majority,
     "DiagnosisHasNoDocumentsOrSecrets": health_reports.diagnosis_has_no_documents_or_secrets,
     "ListsCancelsAndTracesRequests": monitoring.lists_cancels_and_traces_requests,
@@ -504,6 +508,11 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "ArchiveOfFormat2FollowsChangesOfCollections": lambda site: archives.follows_changes_of_collections(site, of_format_2=True),
     "BacksUpIntoMinio": outside_servers.backs_up_into_minio,
     "BackupOutlastsABusyStoreAndItsKeys": outside_servers.backup_outlasts_a_busy_store_and_its_keys,
+    "BackupFollowsThePoliciesOfABucket": s3_setups.follows_the_policies_of_a_bucket,
+    "LateWriteOfABackupChangesNothing": s3_setups.late_write_changes_nothing,
+    "BackupCopesWithOddAnswers": s3_setups.copes_with_odd_answers,
+    "BackupReadsTheFilesOfAws": s3_setups.reads_the_files_of_aws,
+    "BackupTakesTheKeysOfRoles": s3_setups.takes_the_keys_of_roles,
     "ImportsFromMongodb": outside_servers.imports_from_mongodb,
 }
 # Seconds; less than ctest allows, so that the processes are stopped.

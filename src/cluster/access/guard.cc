@@ -249,13 +249,17 @@ absl::Status Guard::Refuse(const Actor& actor, std::string_view what, absl::Stat
 }
 
 void Guard::WriteMetrics(metrics::Page* page) const {
+  int64_t failures = 0;
   for (const auto& [name, figures] : operations_.Ended()) {
+    failures += figures.failures;
     const metrics::Labels labels = {{"operation", name}};
     page->Histogram("terrane_proxy_request_duration_seconds", "How long the requests of clients have taken.", labels,
                     figures.durations);
     page->Counter("terrane_proxy_request_errors_total", "Requests that have ended with an error.", labels,
                   figures.errors);
   }
+  page->Counter("terrane_proxy_failed_requests_total",
+                "Requests for documents that have failed through no fault of their client.", {}, failures);
   for (const auto& [reason, count] : {std::pair("login", unauthenticated_.load(std::memory_order_relaxed)),
                                       std::pair("role", denied_.load(std::memory_order_relaxed)),
                                       std::pair("overload", overloaded()), std::pair("blocked", blocks_.refused())}) {

@@ -183,6 +183,8 @@ absl::Status Operations::End(Running* running, absl::Status status) {
     name = operation.query.operation;
     figures.durations.Record(lasted);
     if (!status.ok()) ++figures.errors;
+    if (operation.limited && (absl::IsUnavailable(status) || absl::IsInternal(status) || absl::IsDataLoss(status)))
+      ++figures.failures;
     if (operation.limited && status.ok()) {
       ++part.interval.ended;
       if (lasted > StandingQueue::kQueues * limits_.max_queue_time) {
@@ -363,6 +365,7 @@ std::map<std::string_view, Operations::Figures> Operations::Ended() const {
     for (const auto& [address, named] : part.ended) {
       all[named.first].durations += named.second.durations;
       all[named.first].errors += named.second.errors;
+      all[named.first].failures += named.second.failures;
     }
   }
   return all;

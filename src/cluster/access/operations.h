@@ -98,6 +98,7 @@ class Operations {
   struct Figures {
     metrics::Durations durations;
     int64_t errors = 0;
+    int64_t failures = 0;  // the errors of limited requests that are the cluster's fault
   };
   // Of the ended requests, by name.
   std::map<std::string_view, Figures> Ended() const;

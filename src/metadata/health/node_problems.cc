@@ -1,8 +1,11 @@
 #include "metadata/health/node_problems.h"
 
 #include <algorithm>
+#include <optional>
+#include <ranges>
 
 #include "absl/strings/str_join.h"
+#include "common/base/plural.h"
 #include "common/base/strings.h"
 #include "common/base/units.h"
 #include "metadata/node_planner/stops.h"
@@ -49,44 +52,87 @@ bool NodeProblems::TakeLastMajority(const std::string& shard) {
   return std::ranges::any_of(missing_in_, [&](const auto& node) { return node.second.contains(shard); });
 }
 
-std::string NodeProblems::Remedy(node_planner::NodeIndex index) const {
-  const v1::NodeInfo& info = survey_.infos[index];
-  if (info.retiring()) return "It retires (terrane node plan)";
-  if (info.hold_left_ms() > 0)
-    return StrCat("It is under maintenance for another ", FormatMillis(static_cast<double>(info.hold_left_ms())),
-                  ". Start it again");
-  const auto others = std::ranges::count_if(survey_.infos, [&](const v1::NodeInfo& other) {
-    return &other != &info && other.answers() && !other.retiring();
-  });
-  const std::string retire = StrCat("terrane node retire ", info.number());
-  const auto is_alone = [index](const node_planner::Group& group) {
-    return group.members.size() == 1 && group.members[0].node == index;
+std::string NodeProblems::Remedy(const NodeIndexes& nodes, const Outlooks& outlooks) const {
+  const auto infos =
+      nodes | std::views::transform([this](auto index) -> const v1::NodeInfo& { return survey_.infos[index]; });
+  const bool is_one = nodes.size() == 1;
+  const std::string_view it = is_one ? "it" : "them";
+  if (std::ranges::all_of(infos, &v1::NodeInfo::retiring))
+    return StrCat(is_one ? "It retires" : "They retire", " (terrane node plan)");
+  if (const int64_t hold_ms = std::ranges::min(infos | std::views::transform(&v1::NodeInfo::hold_left_ms)); hold_ms > 0)
+    return StrCat(is_one ? "It is" : "They are", " under maintenance for another ",
+                  FormatMillis(static_cast<double>(hold_ms)), ". Start ", it, " again");
+  const auto is_theirs = [&nodes](const node_planner::Member& member) {
+    return std::ranges::contains(nodes, member.node);
+  };
+  const auto is_alone = [&](const node_planner::Group& group) {
+    return group.members.size() == 1 && is_theirs(group.members[0]);
   };
   if (std::ranges::any_of(survey_.snapshot.groups, is_alone))
-    return "That has no other replica, so start it again with its directory";
-  const auto has_no_leader = [index](const node_planner::Group& group) {
-    return !group.has_leader && std::ranges::count(group.members, index, &node_planner::Member::node) > 0;
+    return is_one ? "That has no other replica, so start it again with its directory"
+                  : "A shard has no other replica, so start them again with their directories";
+  const auto has_no_leader = [&](const node_planner::Group& group) {
+    return !group.has_leader && std::ranges::any_of(group.members, is_theirs);
   };
   if (std::ranges::any_of(survey_.snapshot.groups, has_no_leader))
-    return "Start it again, because a shard without a majority cannot be repaired (terrane node plan)";
-  if (!MayBeGone(info)) return "If it is not just slow, start it again (terrane node list)";
-  if (others < copies_)
-    return StrCat("Start it again. If it is gone for good, start another node (terrane serve --join), then: ", retire);
-  if (!survey_.policy.automatic) return "Start it again. If it is gone for good: " + retire;
-  const auto left = survey_.policy.replace_after - survey_.snapshot.nodes[index].silent;
-  const auto has_roles = [](const v1::NodeInfo& one) {
-    return !std::ranges::all_of(one.roles(), &v1::NodeInfo::Role::non_voter);
-  };
-  const auto silent = std::ranges::count_if(
-      survey_.infos, [&](const v1::NodeInfo& one) { return has_roles(one) && !one.answers() && !one.retiring(); });
-  const bool is_paused = 3 * silent > std::ranges::count_if(survey_.infos, has_roles);
-  if (left.count() <= 0 || is_paused)
-    return "Start it again, or see whether the cluster can replace it: terrane node plan";
-  return StrCat("Start it again, or the cluster replaces it in ", (left.count() + 999) / 1000,
-                " s. To do that now: ", retire);
+    return StrCat("Start ", it, " again, because a shard without a majority cannot be repaired (terrane node plan)");
+  if (!std::ranges::all_of(infos, [this](const v1::NodeInfo& info) { return MayBeGone(info); }))
+    return StrCat(is_one ? "If it is" : "If they are", " not just slow, start ", it, " again (terrane node list)");
+
+  std::string retire = "terrane node retire";
+  for (const v1::NodeInfo& info : infos) StrAppend(&retire, " ", info.number());
+  const std::string_view another =
+      is_one ? "another node (terrane serve --join)" : "as many new nodes (terrane serve --join)";
+  const std::string_view is_gone = is_one ? "If it is gone for good" : "If they are gone for good";
+  const std::chrono::milliseconds silent(std::ranges::min(infos | std::views::transform(&v1::NodeInfo::silent_ms)));
+  const int64_t left = std::chrono::ceil<std::chrono::seconds>(survey_.policy.replace_after - silent).count();
+  const auto others =
+      std::ranges::count_if(survey_.infos, [](const v1::NodeInfo& one) { return one.answers() && !one.retiring(); });
+  const bool may_retire = others >= copies_ && outlooks.if_retired.Replaces(nodes);
+  if (const std::string shard = outlooks.if_silent.DrainedShardOf(nodes); !shard.empty() && left > 0)
+    return StrCat("Start ", it, " again, or start ", another, ". Otherwise the cluster drains shard ", shard, " in ",
+                  left, " s");
+  if (!may_retire) return StrCat("Start ", it, " again. ", is_gone, ", start ", another, ", then: ", retire);
+  if (!survey_.policy.automatic || !outlooks.if_silent.Replaces(nodes))
+    return StrCat("Start ", it, " again. ", is_gone, ": ", retire);
+  if (left <= 0) return StrCat("The cluster replaces ", it, " (terrane node plan)");
+  return StrCat("Start ", it, " again, or the cluster replaces ", it, " in ", left, " s. To do that now: ", retire);
 }
 
-std::string NodeProblems::Describe(node_planner::NodeIndex index) const {
+std::map<std::string, NodeProblems::NodeIndexes> NodeProblems::SilentRegions() const {
+  std::map<std::string, NodeIndexes> regions;
+  for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index)
+    regions[survey_.snapshot.nodes[index].region].push_back(index);
+  const bool is_only_one = regions.size() == 1;
+  std::erase_if(regions, [&](const auto& region) {
+    const auto answers = [this](node_planner::NodeIndex index) { return survey_.infos[index].answers(); };
+    const auto is_spare = [this](node_planner::NodeIndex index) { return survey_.infos[index].roles().empty(); };
+    return is_only_one || region.first.empty() || std::ranges::any_of(region.second, answers) ||
+           std::ranges::all_of(region.second, is_spare);
+  });
+  return regions;
+}
+
+std::string NodeProblems::DescribeRegion(const std::string& region, const NodeIndexes& nodes,
+                                         const Outlooks& outlooks) const {
+  if (nodes.size() == 1) return StrCat("the region ", region, " does not answer: ", Describe(nodes.front(), outlooks));
+  int64_t silent_ms = INT64_MAX;
+  std::set<std::string> groups;
+  for (const node_planner::NodeIndex index : nodes) {
+    silent_ms = std::min(silent_ms, survey_.infos[index].silent_ms());
+    for (const v1::NodeInfo::Role& role : survey_.infos[index].roles()) groups.insert(role.shard());
+  }
+  const bool is_last =
+      std::ranges::any_of(groups, [this](const std::string& one) { return at_last_majority_.contains(one); });
+  std::vector<std::string> names;
+  if (groups.erase("") > 0) names.push_back(node_planner::NameOf({}));
+  if (!groups.empty()) names.push_back(tools::Plural(std::ssize(groups), "shard"));
+  return StrCat("the region ", region, " does not answer: its ", nodes.size(), " nodes have been silent for ",
+                silent_ms / 1000, " s. They are missing in ", absl::StrJoin(names, " and "),
+                is_last ? ", where no further node may fail. " : ". ", Remedy(nodes, outlooks));
+}
+
+std::string NodeProblems::Describe(node_planner::NodeIndex index, const Outlooks& outlooks) const {
   const v1::NodeInfo& info = survey_.infos[index];
   const auto missing = missing_in_.find(index);
   std::vector<std::string> groups;
@@ -99,7 +145,7 @@ std::string NodeProblems::Describe(node_planner::NodeIndex index) const {
   return StrCat("node ", info.number(), " at ", info.address(),
                 info.answers() ? " does not answer" : StrCat(" has been silent for ", info.silent_ms() / 1000, " s"),
                 ". It is missing in ", absl::StrJoin(groups, " and "),
-                is_last ? ", where no further node may fail. " : ". ", Remedy(index));
+                is_last ? ", where no further node may fail. " : ". ", Remedy({index}, outlooks));
 }
 
 void NodeProblems::AddSurvival(v1::StatusResponse* response) const {
@@ -123,6 +169,14 @@ void NodeProblems::AddTo(v1::StatusResponse* response) const {
   AddSurvival(response);
   response->set_automatic_nodes(survey_.policy.automatic);
   google::protobuf::RepeatedPtrField<std::string> problems;
+  // A sound cluster needs no plans.
+  auto outlooks = [this, made = std::optional<Outlooks>()]() mutable -> const Outlooks& {
+    if (made) return *made;
+    return made.emplace(node_planner::Outlook::IfTheyStaySilent(survey_.snapshot, survey_.policy),
+                        node_planner::Outlook::IfTheyRetire(survey_.snapshot, survey_.policy));
+  };
+  const std::map<std::string, NodeIndexes> silent_regions = SilentRegions();
+  for (const auto& [region, nodes] : silent_regions) problems.Add(DescribeRegion(region, nodes, outlooks()));
   for (node_planner::NodeIndex index = 0; index < survey_.infos.size(); ++index) {
     const v1::NodeInfo& info = *response->add_nodes() = survey_.infos[index];
     if (survey_.infos.size() > 1 && survey_.snapshot.nodes[index].could_found && !info.retiring()) {
@@ -131,6 +185,7 @@ void NodeProblems::AddTo(v1::StatusResponse* response) const {
                  " runs without --join, so it could found a second cluster if it lost its directory. ",
                  "Start it with --join and the addresses of all nodes"));
     }
+    if (silent_regions.contains(survey_.snapshot.nodes[index].region)) continue;
     if (info.answers() && !missing_in_.contains(index)) {
       constexpr int64_t kLateHeartbeatsMs = 15'000;
       if (info.silent_ms() < kLateHeartbeatsMs) continue;
@@ -140,7 +195,7 @@ void NodeProblems::AddTo(v1::StatusResponse* response) const {
       continue;
     }
     if (!info.roles().empty()) {
-      problems.Add(Describe(index));
+      problems.Add(Describe(index, outlooks()));
     } else if (!info.retiring() && MayBeGone(info)) {
       response->add_warnings(StrCat("node ", info.number(), " at ", info.address(),
                                     " has no role, and has been silent for ", info.silent_ms() / 1000,

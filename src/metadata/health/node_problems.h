@@ -1,10 +1,12 @@
-// Gathers what `status` finds about the roles of a node into one problem, with the command that helps.
+// Gathers what `status` finds about the roles of a node, or of a whole region, into one problem, with the command that helps.
 #pragma once
 
 #include <map>
 #include <set>
 #include <string>
+#include <vector>
 
+#include "metadata/node_planner/outlook.h"
 #include "metadata/nodes/node_survey.h"
 #include "terrane/v1/cluster.pb.h"
 
@@ -24,12 +26,21 @@ class NodeProblems {
   void AddTo(v1::StatusResponse* response) const;
 
  private:
+  using NodeIndexes = std::vector<node_planner::NodeIndex>;
+  struct Outlooks {
+    node_planner::Outlook if_silent;
+    node_planner::Outlook if_retired;
+  };
+
   // Null: it is no node.
   const node_planner::Member* FindMember(const std::string& shard, uint64_t replica) const;
   bool MayBeGone(const v1::NodeInfo& info) const;
-  std::string Describe(node_planner::NodeIndex index) const;
+  // The nodes of each region in which none answers, unless there is no other region.
+  std::map<std::string, NodeIndexes> SilentRegions() const;
+  std::string Describe(node_planner::NodeIndex index, const Outlooks& outlooks) const;
+  std::string DescribeRegion(const std::string& region, const NodeIndexes& nodes, const Outlooks& outlooks) const;
   void AddSurvival(v1::StatusResponse* response) const;
-  std::string Remedy(node_planner::NodeIndex index) const;
+  std::string Remedy(const NodeIndexes& nodes, const Outlooks& outlooks) const;
 
   NodeSurvey survey_;
   const int copies_;

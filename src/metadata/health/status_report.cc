@@ -5,6 +5,7 @@
 #include "common/base/units.h"
 #include "common/limits/request_settings.h"
 #include "metadata/catalog/step_keeper.h"
+#include "metadata/health/failed_proofs.h"
 #include "metadata/health/group_problems.h"
 #include "metadata/health/last_backup.h"
 #include "metadata/health/node_problems.h"
@@ -93,6 +94,8 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
     response.set_copies(WantedCopies(state));
     if (!state.Setting(kWriteLocksSetting).empty()) response.add_warnings(kWritesAreLocked);
     WarnOfSteps(state, &response);
+    if (std::string warning = WarningAboutProofs(state, node.clock()->Wall()); !warning.empty())
+      response.add_warnings(std::move(warning));
     for (std::string& warning : WarningsAboutCopies(state)) response.add_warnings(std::move(warning));
     for (const auto& [name, shard] : state.shards()) *response.add_shards() = shard;
     for (const auto& [id, record] : state.migrations()) {
@@ -148,6 +151,15 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
   CheckMoves(node, coordinator, &response);
   AddLevels(node, &response);
   return response;
+}
+
+int64_t UnavailableChunks(Node& node, const v1::StatusResponse& report) {
+  int64_t chunks = node.Read([](const State& state) { return std::ssize(state.lost_chunks()); });
+  for (const v1::Shard& shard : report.shards()) {
+    if (node.clock()->Now() - node.registry().SilentSince(shard.name()) >= kShardSilence)
+      chunks += shard.statistics().chunks();
+  }
+  return chunks;
 }
 
 }  // namespace terrane::metadata

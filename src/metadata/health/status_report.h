@@ -20,4 +20,7 @@ class Node;
 v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& coordinator, const HealthWatch& watch,
                                     rpc::ChannelPool* pool, const std::vector<std::string>& planner_warnings);
 
+// For a report that was just made.
+int64_t UnavailableChunks(Node& node, const terrane::v1::StatusResponse& report);
+
 }  // namespace terrane::metadata

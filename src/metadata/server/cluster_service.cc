@@ -443,7 +443,8 @@ class ClusterService::Impl {
  public:
   Impl(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, const OldDiskCheck* old_disk,
        rpc::ChannelPool* pool)
-      : executor_("admin", kThreads),
+      : node_(*node),
+        executor_("admin", kThreads),
         slow_("admin-slow", kSlowThreads),
         collections_(node, backend, pool, &executor_),
         chunks_(node, coordinator),
@@ -472,6 +473,8 @@ class ClusterService::Impl {
     const v1::StatusResponse status = cluster_.Report(nullptr);
     page->Gauge("terrane_cluster_problems", "Problems that terrane status reports.", {}, status.problems_size());
     page->Gauge("terrane_cluster_warnings", "Warnings that terrane status reports.", {}, status.warnings_size());
+    page->Gauge("terrane_cluster_unavailable_chunks", "Chunks whose shard has no leader that reports.", {},
+                UnavailableChunks(node_, status));
   }
   void Cancel() {
     node_loop_.BeginStop();
@@ -489,6 +492,7 @@ class ClusterService::Impl {
   }
 
  private:
+  Node& node_;
   Executor executor_;
   Executor slow_;
   Executor beats_{"node-beats", 4};  // apart, so that busy operators make no node look silent

@@ -1,5 +1,6 @@
 #include "metadata/server/state_metrics.h"
 
+#include "metadata/health/failed_proofs.h"
 #include "metadata/health/last_backup.h"
 #include "migration/stages.h"
 
@@ -17,6 +18,8 @@ void WriteStateMetrics(const State& state, WallTime now, metrics::Page* page) {
   page->Gauge("terrane_cluster_users", "Users; with none, clients need no login.", {}, state.users().size());
   page->Gauge("terrane_cluster_running_moves", "Moves that have not ended.", {}, running);
   page->Counter("terrane_cluster_moves_total", "Moves that were begun.", {}, state.next_migration_id() - 1);
+  page->Gauge("terrane_cluster_failed_proofs", "Moves of the last day whose copy has differed from its source.", {},
+              FailedProofs(state, now).size());
   page->Gauge("terrane_cluster_last_write_pause_seconds", "How long the newest move that has switched has held writes.",
               {}, last_switch == nullptr ? 0 : last_switch->figures().write_pause_ms() / 1000);
   if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, now)) {

@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "metadata/node_planner/node_world.h"
+#include "metadata/node_planner/outlook.h"
 #include "metadata/node_planner/stops.h"
 
 namespace terrane::node_planner {
@@ -47,6 +48,20 @@ class NodePlannerTest : public ::testing::Test {
   Snapshot snapshot_;
   Policy policy_{.automatic = true};
 };
+
+TEST_F(NodePlannerTest, ForeseesWhatBecomesOfASilentNode) {
+  Begin(2, 1);
+  Silence(5, 20);
+  EXPECT_TRUE(Outlook::IfTheyStaySilent(snapshot_, policy_).Replaces({4}));
+  EXPECT_FALSE(Outlook::IfTheyStaySilent(snapshot_, {.automatic = false}).Replaces({4}));
+  EXPECT_TRUE(Outlook::IfTheyRetire(snapshot_, {.automatic = false}).Replaces({4}));
+  Begin(2, 0);
+  Silence(5, 20);
+  for (const auto foresee : {Outlook::IfTheyStaySilent, Outlook::IfTheyRetire}) {
+    EXPECT_FALSE(foresee(snapshot_, policy_).Replaces({4})) << "there is no spare";
+    EXPECT_EQ(foresee(snapshot_, policy_).DrainedShardOf({4}), "s2");
+  }
+}
 
 TEST_F(NodePlannerTest, ReplacesASilentNodeAfterItsTimeUnlessItIsHeldOrThePlannerIsOff) {
   Begin(1, 1);

@@ -240,6 +240,8 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   }
   ShowTransports(cli, status);
   for (const v1::Migration& m : status.active_migrations()) {
+    // The move that it would take back has a line.
+    if (m.reverses() != 0 && m.wish() == v1::Migration::NO_WISH) continue;
     cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ",
                     m.fold() == 0 ? "" : StrCat(m.id() - m.fold() + 1, " of ", m.fold_moves(), " in a fold, "),
                     m.batch() == 0 ? "" : StrCat(m.id() - m.batch() + 1, " of ", m.fold_moves(), " in a batch, "),

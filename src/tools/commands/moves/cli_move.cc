@@ -59,12 +59,6 @@ std::string RangeOf(Cli& cli, client::Client& client, const v1::ShowMigrationRes
   return StrCat(index.empty() ? "" : StrCat("(", index, ") "), DescribeRange(response.migration().range(), pattern));
 }
 
-std::string StageInList(const v1::Migration& m) {
-  const bool rests = m.reverses() != 0 && m.wish() == v1::Migration::NO_WISH;
-  if (rests && m.stage() == v1::Migration::VERIFYING) return "stands by";
-  return rests && m.stage() == v1::Migration::ABORTED ? "closed" : StateText(m);
-}
-
 absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(const v1::ListMigrationsResponse list, client->ListMigrations(options.active, cli.Call()));
@@ -97,7 +91,7 @@ absl::StatusOr<int> ListMoves(Cli& cli, const MoveListOptions& options) {
             : m.reason();
     rows.push_back({StrCat("move ", m.id()), names.try_emplace(m.collection_id(), kDropped).first->second,
                     DescribeRange(m.range(), pattern),
-                    m.fold() != 0 ? "fold on " + m.source() : StrCat(m.source(), " -> ", m.target()), StageInList(m),
+                    m.fold() != 0 ? "fold on " + m.source() : StrCat(m.source(), " -> ", m.target()), StateText(m),
                     FormatBytes(m.figures().bytes()), m.attempt() > 1 ? StrCat("attempt ", m.attempt()) : "", pause});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {}, {.right = true}, {}, {}}, rows)) cli.Line(line);
