@@ -24,6 +24,14 @@ constexpr std::chrono::milliseconds kBetweenLateBatches{8};
 constexpr std::chrono::milliseconds kBetweenStandbyBatches{200};
 constexpr std::chrono::milliseconds kBetweenMirrors{100};
 
+// The move of a whole shard leaves a standby for each chunk. Together they ask the new owners about 100 times a second.
+std::chrono::milliseconds PauseOfStandby(const Ownership& ownership) {
+  constexpr std::chrono::milliseconds kPauseForEachImport(10);
+  constexpr std::chrono::milliseconds kLongestStandbyPause(5000);
+  const auto imports = std::ranges::count(ownership.All(), ChunkState::kImporting, &OwnedChunk::state);
+  return std::clamp(imports * kPauseForEachImport, kBetweenStandbyBatches, kLongestStandbyPause);
+}
+
 }  // namespace
 
 ImportDriver::ImportDriver(ImportHost host, std::unique_ptr<ImportSource> source, CopyId copy, const MoveRef& move,
@@ -87,7 +95,9 @@ void ImportDriver::Renew(const MoveRef& move, std::vector<std::string> endpoints
 
 void ImportDriver::Adjust(const v1::ImportStep& step) {
   std::lock_guard lock(mutex_);
-  if (step_.pace().paused() != step.pace().paused() || step_.waits() != step.waits()) changed_.notify_all();
+  if (step_.pace().paused() != step.pace().paused() || step_.waits() != step.waits() ||
+      step_.standby() != step.standby())
+    changed_.notify_all();
   step_ = step;
 }
 
@@ -202,7 +212,10 @@ void ImportDriver::SetError(const absl::Status& status) {
 
 bool ImportDriver::Rest(std::chrono::milliseconds time) {
   std::unique_lock lock(mutex_);
-  changed_.wait_for(lock, time, [this] { return stopping_ || !tasks_.empty(); });
+  // A rollback must not wait for the long pause of a standby.
+  changed_.wait_for(lock, time, [this, standby = step_.standby()] {
+    return stopping_ || !tasks_.empty() || standby != step_.standby();
+  });
   return !stopping_;
 }
 
@@ -352,7 +365,7 @@ absl::Status ImportDriver::Follow(const OwnedChunk& chunk, const MoveRef& move) 
   lock.unlock();
   if (mirrors) TERRANE_RETURN_IF_ERROR(Mirror(chunk, move));
   const std::chrono::milliseconds usual = switch_is_near ? kBetweenLateBatches : kBetweenBatches;
-  if (!lags) Rest(standby ? kBetweenStandbyBatches : usual);
+  if (!lags) Rest(standby ? PauseOfStandby(*host_.ownership()) : usual);
   if (lags && governed && tail_.pace().may_rest()) Rest(kBetweenLateBatches);
   {
     std::lock_guard again(mutex_);
