@@ -114,6 +114,17 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The last backup is over 26 hours old."
+      - alert: TerraneBackupStopped
+        expr: max by (job, place) (terrane_cluster_backup_overdue) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "The continuous backup in {{ $labels.place }} has missed several rounds. Run terrane job list."
+      - alert: TerraneBackupDamaged
+        expr: max by (job, place) (terrane_cluster_backup_damaged) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The backup in {{ $labels.place }} is damaged. Run terrane job list."
       - alert: TerraneCertificateExpires
         expr: terrane_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: {severity: warning}

@@ -7,11 +7,13 @@
 
 #include "backup/backup_by_shards.h"
 #include "backup/backup_changes.h"
+#include "backup/backup_notes.h"
 #include "backup/backup_prune.h"
 #include "backup/backup_writer.h"
 #include "backup/base_recorder.h"
 #include "common/base/mutex.h"
 #include "common/base/plural.h"
+#include "common/limits/backup_limits.h"
 #include "common/limits/feature_level.h"
 #include "common/runtime/periodic.h"
 #include "terrane/v1/access.pb.h"
@@ -25,6 +27,7 @@ constexpr std::chrono::milliseconds kBetweenSignsOfLife(1000);
 // Long enough for an election. A shard that is down should not keep the operator waiting for the whole deadline.
 constexpr std::chrono::milliseconds kTimeToFindShards(10'000);
 constexpr std::chrono::minutes kAfterARefusedRemoval(10);
+constexpr std::chrono::seconds kTimeForLastNote(2);
 
 void GiveSignOfLife(client::Client& client, const v1::ArchivedBase& base) {
   const client::CallOptions call{.deadline = kBetweenSignsOfLife};
@@ -74,6 +77,7 @@ absl::Status BackupMaker::Begin() {
   // An older shard would store its files without that.
   if (catalog.feature_level() < kVersion03Level && !store_.Describe().encryption().empty())
     wishes_.jobs.through_command = true;
+  has_jobs_ = catalog.feature_level() >= kVersion03Level;
   bool streams = catalog.feature_level() >= kChangeStreamsLevel;
   if (streams) {
     client::CallOptions first = call_;
@@ -128,25 +132,35 @@ absl::StatusOr<std::vector<v1::ArchivedBase>> BackupMaker::Prune(std::chrono::mi
   return std::vector<v1::ArchivedBase>();
 }
 
+absl::Status BackupMaker::NoteArchive() {
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
+  const v1::ArchiveRecord::Content content = ContentOf(archive, wishes_.keep);
+  if (!has_jobs_) return NoteMoments(client_, wishes_.place, content.from_ms(), content.until_ms(), call_);
+  v1::ArchiveNote note;
+  note.set_place(wishes_.place);
+  *note.mutable_content() = content;
+  if (!archive.bases().empty()) note.set_archived_ms(archive.bases().rbegin()->until_ms());
+  note.set_every_ms(std::min(wishes_.every, kLongestBackupPause).count());
+  note.set_by_schedule(wishes_.by_schedule);
+  TERRANE_RETURN_IF_ERROR(SendNote(client_, note, call_));
+  if (wishes_.noted) wishes_.noted();
+  return absl::OkStatus();
+}
+
 void BackupMaker::TellCluster(const MadeBackup& made) {
-  v1::NoteBackupRequest request;
-  v1::NoteBackupResponse response;
-  v1::LastBackup& backup = *request.mutable_backup();
-  backup.set_place(wishes_.place);
-  if (made.base) {
-    backup.set_from_ms(made.base->from_ms());
-    backup.set_until_ms(made.base->until_ms());
-    const v1::BackupArchive archive = archive_->Load().value_or(v1::BackupArchive());
-    const int outdated = wishes_.keep ? static_cast<int>(OutdatedBases(archive, *wishes_.keep).size()) : 0;
-    for (int i = archive.bases_size() - 2; i >= outdated && archive.bases(i).until_ms() + 1 >= backup.from_ms(); --i)
-      backup.set_from_ms(archive.bases(i).from_ms());
-  } else if (made.copy) {
-    backup.set_from_ms(made.copy->created_ms());
-    backup.set_until_ms(made.copy->created_ms());
-  }
-  const absl::Status noted = client_.Administer(request, &response, call_);
+  const int64_t created_ms = made.copy ? made.copy->created_ms() : 0;
+  const absl::Status noted =
+      made.base ? NoteArchive() : NoteMoments(client_, wishes_.place, created_ms, created_ms, call_);
   if (!noted.ok() && !absl::IsUnimplemented(noted) && !absl::IsCancelled(noted))
     warn_(StrCat("the backup is complete, but terrane status will not show it: ", MessageOf(noted)));
+}
+
+absl::Status BackupMaker::End() {
+  if (!has_jobs_) return absl::OkStatus();
+  v1::ArchiveNote note;
+  note.set_place(wishes_.place);
+  note.set_ends(true);
+  return SendNote(client_, note, {.deadline = kTimeForLastNote});
 }
 
 bool BackupMaker::WantsNewBase(const v1::ArchivedBase& last) const {
@@ -293,9 +307,15 @@ absl::StatusOr<v1::BackupManifest> BackupMaker::CopyWhileArchiving(const v1::Arc
       return shared.copied || !shared.failure.ok();
     });
   };
+  const auto note = [this] {
+    // The end of the round reports what fails here.
+    if (has_jobs_ && wishes_.every.count() > 0) NoteArchive().IgnoreError();
+  };
+  note();
   std::thread follower([&] {
     while (Pause(kBetweenChangesOfABase, sleep)) {
       const absl::Status status = AddChanges(/*tells=*/false);
+      if (status.ok()) note();
       MutexLock lock(shared.mutex);
       if (!IsPassingBackupError(status)) shared.failure = status;
     }

@@ -30,6 +30,10 @@ struct BackupWishes {
   // Set: a base is renewed when it is so old, and removed when no moment within this time needs it.
   std::optional<std::chrono::milliseconds> keep;
   JobWishes jobs;
+  // Not 0: the cluster expects a backup after each such pause, and keeps the changes until then.
+  std::chrono::milliseconds every{0};
+  bool by_schedule = false;
+  std::function<void()> noted = nullptr;  // called when the cluster has heard how far the archive reaches
 };
 
 // Not thread-safe; calls block.
@@ -43,6 +47,14 @@ class BackupMaker {
   absl::Status Begin();
   // False: the cluster has no change streams, so the backup is a single copy of format 1.
   bool archives() const { return archive_.has_value(); }
+  // Whether the cluster has the feature level for BackupWishes::every, and for the leases of jobs.proto.
+  bool has_jobs() const { return has_jobs_; }
+  // As in the archive's manifest. 0: there is none.
+  uint64_t writer() const { return archive_ ? archive_->number() : 0; }
+  // For the next Make.
+  void WishNewBase() { wishes_.new_base = true; }
+  // The cluster expects no further backup.
+  absl::Status End();
   // Afterwards the backup has every write that was acknowledged before the call. An archive gets a new base if it has none,
   // if that is wished, or if the cluster no longer has the changes since its end. For an archive the call may be repeated, also after an error.
   absl::StatusOr<MadeBackup> Make();
@@ -66,6 +78,8 @@ class BackupMaker {
   // Returns the bases that are gone. It only warns of files that it cannot remove.
   absl::StatusOr<std::vector<v1::ArchivedBase>> Prune(std::chrono::milliseconds keep);
   void TellCluster(const MadeBackup& made);
+  // Tells the cluster how far the archive reaches.
+  absl::Status NoteArchive();
 
   client::Client& client_;
   BackupStore& store_;
@@ -76,6 +90,7 @@ class BackupMaker {
   std::optional<ArchiveWriter> archive_;
   std::optional<ShardJobs> jobs_;                       // with archive_
   std::chrono::steady_clock::time_point next_removal_;  // of files that the store has refused to remove
+  bool has_jobs_ = false;
   bool has_checked_files_ = false;
   bool extends_previous_ = true;  // while a base is copied, so that the two leave no gap
   int64_t changes_ = 0;           // of this Make

@@ -285,15 +285,17 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
                          covered);
 }
 
-absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell) {
+absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell, CheckFiles check) {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(store));
   const Announce to_nobody = [](const v1::Catalog&) { return absl::OkStatus(); };
   if (archive.format() == kSingleCopyFormat) return PlanSingleCopy(store, {}, to_nobody, tell);
   TERRANE_ASSIGN_OR_RETURN(const std::vector<v1::ArchivedBase> bases, FinishedBases(store, archive));
-  const CheckFiles check = [&store](uint32_t base, const v1::CheckFilesRequest& request, const auto& checked) {
-    archive::StoredShardFiles files(&store, base);
-    return archive::CheckShardFiles(files, request, kFilesCheckedAtOnce, checked);
-  };
+  if (check == nullptr) {
+    check = [&store](uint32_t base, const v1::CheckFilesRequest& request, const auto& checked) {
+      archive::StoredShardFiles files(&store, base);
+      return archive::CheckShardFiles(files, request, kFilesCheckedAtOnce, checked);
+    };
+  }
   RestorePlan plan;
   for (const v1::ArchivedBase& base : bases) {
     TERRANE_ASSIGN_OR_RETURN(plan, PlanMoment(store, base, base.until_ms(), {}, true, check, to_nobody, tell));

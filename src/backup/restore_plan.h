@@ -59,7 +59,7 @@ absl::StatusOr<RestorePlan> PlanRestore(const BackupStore& store, std::optional<
                                         const std::string& mark, const RestoredPart& part, const CheckFiles& check,
                                         const Announce& announce, const Tell& tell);
 
-// Checks the files of all finished bases. Returns the plan for the last moment.
-absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell);
+// Checks the files of all finished bases. Returns the plan for the last moment. Without `check`, this process reads them all.
+absl::StatusOr<RestorePlan> VerifyBackupFiles(const BackupStore& store, const Tell& tell, CheckFiles check = nullptr);
 
 }  // namespace terrane::tools

@@ -55,7 +55,8 @@ Caller::Caller(const Options& options)
   channel_options.tls = tls_;
   channel_options.reads_always = false;
   channel_options.hybrid_clock = &hybrid_;
-  channel_options.add_headers = [login = login_, is_node = options.is_node](auto* headers) {
+  channel_options.add_headers = [login = login_, is_node = options.is_node, own = options.token](auto* headers) {
+    if (!own.empty()) headers->emplace(rpc::kAuthorizationKey, StrCat(rpc::kBearer, own));
     if (is_node) headers->emplace(rpc::kNodeKey, "1");
     if (const auto token = login == nullptr ? nullptr : login->token())
       headers->emplace(rpc::kAuthorizationKey, StrCat(rpc::kBearer, *token));

@@ -59,6 +59,7 @@ struct Options {
   std::string user{};
   std::string password{};
   bool is_node = false;  // for Terrane's own nodes, which need no user
+  std::string token{};   // for a proxy's calls to itself, in the place of a user
 };
 
 // Options of one call. Unset fields take the client's defaults.

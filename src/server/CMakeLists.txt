@@ -10,8 +10,8 @@ if(NOT TERRANE_SANITIZE)
   target_link_libraries(server_main PUBLIC PkgConfig::JEMALLOC)  # sanitizers have allocators of their own
 endif()
 
-add_library(proxy_program STATIC mongo_port.cc proxy_program.cc)
-target_link_libraries(proxy_program PUBLIC server_main console mongo)
+add_library(proxy_program STATIC backup_runner.cc mongo_port.cc proxy_program.cc)
+target_link_libraries(proxy_program PUBLIC server_main backup console mongo)
 terrane_units(proxy_program)
 terrane_precompiled(proxy_program)
 

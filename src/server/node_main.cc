@@ -4,6 +4,7 @@
 #include "common/runtime/version.h"
 #include "server/advertise.h"
 #include "server/background.h"
+#include "server/backup_runner.h"
 #include "server/first_admin.h"
 #include "server/mongo_port.h"
 #include "server/node/node.h"
@@ -60,6 +61,8 @@ int main(int argc, char** argv) {
   options.shard_server.store_memory = UsualStoreMemory(MemoryForThisProcess());
   server::DefineShardLimits(&line, &options.shard_server);
   server::DefineProxyLimits(&line, &options.proxy);
+  server::BackupRunner backups;
+  backups.Define(&line);
   server::MongoPort mongo("127.0.0.1:27017", {});
   mongo.Define(&line);
   server::TestDisk disk;  // of the shard's replica
@@ -151,6 +154,7 @@ int main(int argc, char** argv) {
     running.advertised = advertised;
     running.readiness.emplace_back([node] { return node->Ready(); });
     running.before_stop.emplace_back([node](MonotonicTime) { node->HandOn(); });
+    running = backups.Serve(node->proxy(), common, {}, std::move(running));
     return server::WithProxy(node->proxy(), mongo.Serve(node->proxy(), std::move(running)));
   };
   server::LimitMemoryOfRequests(options.shard_server.store_memory.cache_bytes);

@@ -1,6 +1,7 @@
 #include "server/proxy_program.h"
 
 #include "common/runtime/version.h"
+#include "server/backup_runner.h"
 #include "server/mongo_port.h"
 #include "server/proxy_limits.h"
 #include "server/request_memory.h"
@@ -21,6 +22,8 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
   DefineProxyLimits(&line, &options);
   MongoPort mongo("off", std::move(gateway));
   mongo.Define(&line);
+  BackupRunner backups;
+  backups.Define(&line);
   int64_t feature_level = kFeatureLevel;
   DefineFeatureLevel(&line, &feature_level);
   if (std::optional<int> exit = line.Parse(argc, argv)) return *exit;
@@ -36,8 +39,10 @@ int RunProxyProgram(int argc, char** argv, mongo::GatewayOptions gateway) {
     options.tls = common.tls;
     options.insecure = common.insecure;
     TERRANE_RETURN_IF_ERROR(mongo.Listen(common));
+    const std::vector<std::string> metadata = options.metadata;
     TERRANE_ASSIGN_OR_RETURN(std::shared_ptr<proxy::ProxyServer> server, proxy::ProxyServer::Start(std::move(options)));
-    return WithProxy(server.get(), mongo.Serve(server.get(), {server->address(), [server] { server->Stop(); }}));
+    RunningServer running = mongo.Serve(server.get(), {server->address(), [server] { server->Stop(); }});
+    return WithProxy(server.get(), backups.Serve(server.get(), common, metadata, std::move(running)));
   });
 }
 

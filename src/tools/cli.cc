@@ -78,6 +78,7 @@ int RunCli(int argc, const char* const* argv, std::ostream& out, std::ostream& e
   AddIndexCommands(root, cli);
   AddChunkCommands(root, cli);
   AddMoveCommands(root, cli);
+  AddJobCommands(root, cli);
   AddShardCommands(root, cli);
   AddBalancerCommands(root, cli);
   AddZoneCommands(root, cli);

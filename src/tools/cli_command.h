@@ -101,11 +101,13 @@ void AddChunkCommands(Command& root, Cli& cli);
 void AddVerifyCommand(Command& root, Cli& cli);
 void AddWindowCommands(Command& group, Cli& cli);
 void AddMoveCommands(Command& root, Cli& cli);
+void AddJobCommands(Command& root, Cli& cli);
 void AddShardCommands(Command& root, Cli& cli);
 void AddBalancerCommands(Command& root, Cli& cli);
 void AddZoneCommands(Command& root, Cli& cli);
-// `chunk merge|pin|unpin` and `shard drain|consolidate|remove`, in their groups.
+// `chunk merge|pin|unpin` and `shard move|drain|consolidate|remove`, in their groups.
 void AddMergeCommands(Command& chunk, Cli& cli);
+void AddShardMoveCommand(Command& shard, Cli& cli);
 void AddDrainCommands(Command& shard, Cli& cli);
 // `shard replica ...` and `shard step-down`; `shard` is the group of AddShardCommands.
 void AddReplicaCommands(Command& shard, Cli& cli);
@@ -136,6 +138,7 @@ void AddRecoverCommands(Command& root, Cli& cli);
 
 // For Command::ListedAs, so that the main help fits one screen.
 inline constexpr char kNodesListing[] = "Run a node; found a cluster; list and retire nodes";
+inline constexpr char kMovesListing[] = "Watch, pause or undo moves, and all other long work";
 inline constexpr char kHealthListing[] = "Show whether it is healthy; write a bug report";
 inline constexpr char kCopiesListing[] = "Copy the cluster, and bring it back";
 inline constexpr char kOtherSystemsListing[] = "Move in from MongoDB or MySQL; send changes to Kafka";

@@ -176,6 +176,8 @@ ALERTS = {
     "TerraneDiskAlmostFull": [("terrane_replica_disk_free_bytes", "11", "9")],
     "TerraneClockWrong": [("terrane_clock_suspect", "0", "1"), ("terrane_clock_offset_seconds", "0.5", "-2")],
     "TerraneBackupOld": [("terrane_cluster_backup_age_seconds", "90000", "100000")],
+    "TerraneBackupStopped": [("terrane_cluster_backup_overdue", "0", "1")],
+    "TerraneBackupDamaged": [("terrane_cluster_backup_damaged", "0", "1")],
     "TerraneCertificateExpires": [("terrane_certificate_expiry_timestamp_seconds", "1300000", "1200000")],
 }
 

@@ -53,6 +53,7 @@ def prometheus_answers_the_dashboard(site: Site) -> None:
     cluster.run("collection", "create", "shop.orders")
     cluster.fill("shop.orders", 1000)
     cluster.move("shop.orders")
+    cluster.run("backup", "schedule", "saved", "--keep", "1h", "--wait")
     application = cluster.mongo("admin")
 
     dashboard = json.loads((SOURCE / "packaging/grafana-dashboard.json").read_text())
@@ -60,7 +61,6 @@ def prometheus_answers_the_dashboard(site: Site) -> None:
     for query in queries:
         wait_until(lambda: application.shop.orders.find_one({"_id": 1}) and has_data(prometheus, query), f"{query} has data")
     print(f"{len(queries)} queries have data")
-    cluster.run("backup", "create", "saved")
     for metric in set(re.findall(r"\bterrane_\w+", ALERT_RULES.read_text())):
         wait_until(lambda: has_data(prometheus, metric), f"{metric} of the alert rules exists")
 

@@ -48,7 +48,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                    ("Cluster/SplitChunk Cluster/Check Cluster/Compact Placement/SpreadCollection", IN_SHOP)],
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Placement/PlanArrival Changes/Read "
-              "Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
+              "Jobs/List Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
               "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
@@ -59,6 +59,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "Users/ChangeRole Backups/NoteBackup Workload/ResetQueries Workload/BlockQuery Workload/UnblockQuery "
                "BackupJobs/GetHistory BackupJobs/SaveChunks BackupJobs/SaveChanges BackupJobs/CheckFiles BackupJobs/LoadChunks "
                "BackupJobs/SupplyFile Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers "
+               "Jobs/MoveShard Jobs/Steer Jobs/ScheduleBackup Jobs/LeaseBackup Jobs/AskForBackup "
                "Collections/Step Collections/RenewStep Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop, unless they are only for admin.

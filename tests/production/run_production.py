@@ -55,6 +55,7 @@ import hot_documents
 import imported_files
 import index_plans
 import installations
+import jobs
 import keyless
 import keyless_writes
 import large_documents
@@ -98,6 +99,7 @@ import rivals
 import roles
 import runbooks
 import s3_setups
+import scheduled_backups
 import schema_moves
 import schema_races
 import schemas
@@ -255,6 +257,12 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "NodesJoinAndRecoverUnderTlsAndUsers": serve.nodes_join_and_recover,
     "PrometheusAnswersTheDashboard": monitoring.prometheus_answers_the_dashboard,
     "AlertRulesFireOnlyOnFaults": health_reports.alert_rules_fire_only_on_faults,
+    "ShardMovesThereAndBackThroughKills": jobs.shard_moves_there_and_back_through_kills,
+    "ShardsAreSplitAndPacked": jobs.shards_are_split_and_packed,
+    "JobsOfAllKindsPauseResumeAndCancel": jobs.all_kinds_pause_resume_and_cancel,
+    "ScheduledBackupOutlastsKillsAndItsStore": scheduled_backups.outlasts_kills_and_its_store,
+    "ScheduledBackupIsSteeredAndAsked": scheduled_backups.is_steered_and_asked,
+    "BackupThatFollowsIsAJob": scheduled_backups.command_that_follows_is_a_job,
     "MetricsCountAnOutage": alarms.metrics_count_an_outage,
     "LostRegionIsOneProblem": alarms.lost_region_is_one_problem,
     "StatusNamesFaultsAlsoWithoutAMajority": health_reports.status_names_faults_also_without_a_majority,

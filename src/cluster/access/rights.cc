@@ -9,6 +9,7 @@
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/diagnostics.pb.h"
+#include "terrane/v1/jobs.pb.h"
 #include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/transactions.pb.h"
@@ -127,7 +128,9 @@ class Rules {
     Add<v1::SetSettingRequest>(action::kSetSetting, Kind::kCommand);
     Add<v1::GetCatalogRequest, v1::NoteBackupRequest>(action::kBackUp, Kind::kCommand);
     Add<v1::ReadChunksRequest, v1::SaveChunksRequest>(action::kBackUp | action::kFind, Kind::kCommand);
-    Add<v1::GetHistoryRequest>(action::kBackUp, Kind::kLook);
+    Add<v1::GetHistoryRequest, v1::LeaseBackupRequest, v1::AskForBackupRequest>(action::kBackUp, Kind::kLook);
+    // The proxies write all data to that place, with their own keys.
+    Add<v1::ScheduleBackupRequest>(action::kAll, Kind::kCommand);
     Add<v1::SaveChangesRequest>(action::kBackUp | action::kFind, Kind::kLook);
     Add<v1::InspectGroupRequest, v1::CheckFilesRequest, v1::SupplyFileRequest>(action::kAll, Kind::kLook);
     Add<v1::RenewStepRequest>(action::kAll, Kind::kLook);
@@ -148,6 +151,8 @@ class Rules {
         action::kRemoveShard, Kind::kCommand);
     Add<v1::ListNodesRequest, v1::GetNodePlanRequest, v1::ListNodeHistoryRequest>(kSeesStatus, Kind::kLook, "",
                                                                                   Need::Kind::kOne);
+    Add<v1::ListJobsRequest>(kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
+    Add<v1::MoveShardRequest, v1::SteerJobRequest>(action::kRemoveShard, Kind::kCommand);
     Add<v1::MaintainNodeRequest>(action::kStepDown, Kind::kCommand);
   }
 

@@ -249,7 +249,13 @@ absl::StatusOr<SharedAccount> UserDirectory::Identify(frames::Origin* origin) co
   return account;
 }
 
+std::string UserDirectory::NewOwnToken() {
+  return absl::WebSafeBase64Escape(rpc::SecretRandomBytes(rpc::kScramKeyBytes));
+}
+
 absl::StatusOr<SharedAccount> UserDirectory::FromAnyAddress(frames::Origin* origin) const {
+  if (origin->token.size() == own_token_.size() && rpc::SameSecret(origin->token, own_token_))
+    return AdminNamed("(this proxy)");
   if (!HasUsers() || (!origin->proof && origin->token.empty())) return ByCertificate(*origin);
   absl::StatusOr<SharedAccount> account = ByPassword(origin);
   if (!account.ok() && mode_ == LoginMode::kOptional) return ByCertificate(*origin);

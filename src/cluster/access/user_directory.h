@@ -91,9 +91,12 @@ class UserDirectory {
   // By the origin's proof or token, or else by its certificate. Notes the proof of a valid token in the origin.
   // kUnauthenticated says what is wrong. REQUIRES: known()
   absl::StatusOr<SharedAccount> Identify(frames::Origin* origin) const;
+  // A random token with all rights, for the calls of this process to its own proxy. No other proxy takes it.
+  const std::string& own_token() const { return own_token_; }
 
  private:
   using Accounts = std::map<std::string, SharedAccount, std::less<>>;
+  static std::string NewOwnToken();
   absl::StatusOr<frames::Origin::Proof> CheckToken(std::string_view token) const;
   void IndexAccounts() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::StatusOr<SharedAccount> WithoutLogin(const frames::Origin& origin) const;
@@ -104,6 +107,7 @@ class UserDirectory {
   const bool needs_certificate_;
   const Clock& clock_;
   const LoginMode mode_;
+  const std::string own_token_ = NewOwnToken();
   mutable Mutex mutex_;
   Accounts accounts_ ABSL_GUARDED_BY(mutex_);
   Accounts by_short_name_ ABSL_GUARDED_BY(mutex_);  // null: several users have it

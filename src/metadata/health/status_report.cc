@@ -110,11 +110,11 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
       response.add_problems(StrCat(state.lost_chunks().size(), " chunks of a removed shard wait for ",
                                    state.lost_chunks().begin()->second.heir(), " to take them over"));
     }
-    if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, node.clock()->Wall())) {
+    const WallTime wall = node.clock()->Wall();
+    if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, wall))
       *response.mutable_last_backup() = *backup;
-      if (std::string warning = WarningAboutBackup(state, *backup); !warning.empty())
-        response.add_warnings(std::move(warning));
-    }
+    for (v1::LastBackup& backup : ContinuousBackupsOf(state, wall)) response.add_continuous_backups()->Swap(&backup);
+    for (std::string& warning : WarningsAboutBackups(state, wall)) response.add_warnings(std::move(warning));
     for (const State::CollectionEntry* unsettled : state.UnsettledCollections()) {
       const State::CollectionEntry& entry = *unsettled;
       if (IsBeingResharded(entry.record) && entry.record.resharding().stopped()) {

@@ -107,7 +107,8 @@ bool BalancerLoop::Round() {
   const bool works = PolicyOf(node_).Works(node_.clock()->Wall());
   const bool drains = node_.Read([](const State& state) {
     return std::ranges::any_of(state.shards(), [&](const auto& shard) {
-      return shard.second.has_drain() && state.ChunksOfShards().contains(shard.first);
+      return shard.second.has_drain() && shard.second.drain().job() == 0 &&
+             state.ChunksOfShards().contains(shard.first);
     });
   });
   const bool looks_for_folds = MustLookForFolds();

@@ -12,6 +12,7 @@
 #include "metadata/range_text.h"
 #include "metadata/shard_reports.h"
 #include "metadata/state/global_indexes.h"
+#include "metadata/state/jobs.h"
 #include "metadata/state/resharding.h"
 #include "migration/coordinator.h"
 #include "migration/ranges.h"
@@ -270,7 +271,6 @@ absl::StatusOr<v1::MoveChunkResponse> ChunkFrontend::Move(const v1::MoveChunkReq
   if (request.max_pause_ms() > kGreatestPause.count()) {
     return InvalidArgument("max_pause_ms must not be above ", kGreatestPause.count(), " (an hour)");
   }
-  constexpr std::chrono::milliseconds kLongestWindow = std::chrono::days(30);
   constexpr std::chrono::milliseconds kLongestMirror = std::chrono::days(1);
   if (request.reversible_ms() < 0 || request.reversible_ms() > kLongestWindow.count())
     return InvalidArgument("a move can be reversible for 0 to 30 days (reversible_ms)");

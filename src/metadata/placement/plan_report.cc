@@ -51,6 +51,11 @@ void AddShards(const Survey& survey, const balancer::Plan& plan, v1::PlacementPl
     if (i < survey.shards.size() && survey.shards[i].has_drain()) AddDrain(survey, survey.shards[i].drain(), &balance);
     if (shard.draining) balance.set_drain_waits(waits[shard.name]);
     if (shard.draining && !shard.answers) balance.set_drain_waits(shard.name + " does not answer");
+    if (const v1::Drain drain = i < survey.shards.size() ? survey.shards[i].drain() : v1::Drain(); drain.job() != 0) {
+      balance.set_drain_waits(StrCat("job ", drain.job(), " moves its chunks (terrane job show ", drain.job(), ")"));
+    } else if (drain.paused()) {
+      balance.set_drain_waits(StrCat("the drain is paused (terrane job resume drain:", shard.name, ")"));
+    }
     if (!balance.drain_waits().empty()) balance.clear_drain_seconds_left();
   }
   for (const balancer::Obstacle& obstacle : plan.obstacles) {

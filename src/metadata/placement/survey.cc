@@ -108,6 +108,10 @@ class Surveyor::Reader {
                                   .answers = measures_.contains(name),
                                   .draining = record.has_drain(),
                                   .incomplete = VotersOf(record) < copies});
+      if (record.drain().paused() || record.drain().job() != 0) held_shards_.insert(name);
+    }
+    for (const auto& [id, job] : state.jobs()) {
+      if (job.stage() == v1::Job::MOVING) held_shards_.insert(job.source());
     }
     for (const auto& [id, record] : state.migrations()) {
       if (!migration::IsEnded(migration::StageOf(record))) survey_.open_moves.push_back(record);
@@ -309,7 +313,7 @@ class Surveyor::Reader {
         .copy = record.copy_id(),
         .shard = NumberOf(record.shard()),
         .busy = (record.migration_id() != 0 && !yields) || busy_.contains(name) ||
-                IsBeingResharded(survey_.collections[collection]),
+                held_shards_.contains(record.shard()) || IsBeingResharded(survey_.collections[collection]),
         .pinned = record.pinned(),
         .resting = since_move < survey_.policy.rest,
         .young = survey_.wall - WallTime(record.cut_ms()) < survey_.policy.merge_after,
@@ -368,7 +372,8 @@ class Surveyor::Reader {
   const Measures& measures_;
   Survey& survey_;
   balancer::Snapshot& snapshot_;
-  int usable_shards_;  // for predictions
+  int usable_shards_;                  // for predictions
+  std::set<std::string> held_shards_;  // by a job, or by the pause of their drain
   const std::set<ChunkFrontend::ChunkName> busy_ = surveyor_.chunks_.BusyChunks();
   std::map<std::string, balancer::ShardIndex> numbers_;
   std::set<std::string> unknown_;  // shards whose figures are incomplete

@@ -131,7 +131,10 @@ class CatalogService final : public v1::Backups::CallbackService {
   grpc::ServerUnaryReactor* NoteBackup(Context* context, const v1::NoteBackupRequest* request,
                                        v1::NoteBackupResponse*) override {
     return rpc::RunBlocking(context, executor_, [=, this](const rpc::Call& call) -> absl::Status {
-      TERRANE_ASSIGN_OR_RETURN(v1::MetadataCommand command, CommandToNote(request->backup()));
+      TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kTimeForCatalog)));
+      if (request->has_note()) TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion03Level));
+      const uint32_t level = node_.Read([](const State& state) { return state.feature_level(); });
+      TERRANE_ASSIGN_OR_RETURN(v1::MetadataCommand command, CommandToNote(*request, level));
       command.set_request_id(NewUniqueBytes());
       return node_.Commit(std::move(command), call.DeadlineOr(kTimeForCatalog)).status();
     });

@@ -26,6 +26,8 @@
 #include "metadata/health/last_backup.h"
 #include "metadata/health/status_report.h"
 #include "metadata/health/verify_replicas.h"
+#include "metadata/jobs/backup_leases.h"
+#include "metadata/jobs/jobs_service.h"
 #include "metadata/levels.h"
 #include "metadata/node.h"
 #include "metadata/node_changes.h"
@@ -451,21 +453,24 @@ class ClusterService::Impl {
         surveyor_(node, &chunks_, [this](const std::string& name) { return workload_.QueriesOf(name); }),
         balancer_(node, &chunks_, &surveyor_),
         node_loop_(node, &surveyor_, pool),
+        job_loop_(node, &chunks_),
         cluster_(node, &chunks_, &balancer_, &node_loop_, &backend->indexes(), pool, &executor_, &slow_),
         placement_(MakePlacementService(node, &chunks_, &surveyor_, &balancer_, &executor_)),
         users_(MakeUserService(node, &executor_)),
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),
         nodes_(MakeNodesService(node, &node_loop_, &executor_)),
+        jobs_(MakeJobsService({*node, *coordinator, *backend, surveyor_, backup_leases_}, &job_loop_, &executor_)),
         heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)),
         workload_(node, &executor_) {}
   std::vector<grpc::Service*> services() {
-    return {&collections_,  &cluster_,    placement_.get(),   users_.get(),
-            catalog_.get(), nodes_.get(), workload_.service()};
+    return {&collections_,  &cluster_,    placement_.get(), users_.get(),
+            catalog_.get(), nodes_.get(), jobs_.get(),      workload_.service()};
   }
   std::vector<grpc::Service*> inner_services() { return {heartbeats_.get(), workload_.reports()}; }
   void Start() {
     balancer_.Start();
     node_loop_.Start();
+    job_loop_.Start();
     collections_.steps().Start();
     cluster_.health().Start();
   }
@@ -478,6 +483,7 @@ class ClusterService::Impl {
   }
   void Cancel() {
     node_loop_.BeginStop();
+    job_loop_.BeginStop();
     balancer_.BeginStop();
     cluster_.Cancel();
   }
@@ -485,6 +491,7 @@ class ClusterService::Impl {
     cluster_.health().Stop();
     balancer_.Stop();
     node_loop_.Stop();
+    job_loop_.Stop();
     collections_.steps().Stop();
     beats_.Stop();
     executor_.Stop();
@@ -501,11 +508,14 @@ class ClusterService::Impl {
   Surveyor surveyor_;
   BalancerLoop balancer_;
   NodeLoop node_loop_;
+  JobLoop job_loop_;
+  BackupLeases backup_leases_;
   ClusterRpc cluster_;
   const std::unique_ptr<grpc::Service> placement_;
   const std::unique_ptr<grpc::Service> users_;
   const std::unique_ptr<grpc::Service> catalog_;
   const std::unique_ptr<grpc::Service> nodes_;
+  const std::unique_ptr<grpc::Service> jobs_;
   const std::unique_ptr<grpc::Service> heartbeats_;
   WorkloadService workload_;
 };

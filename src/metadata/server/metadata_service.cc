@@ -346,6 +346,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       TERRANE_RETURN_IF_ERROR(CheckNotRemoved(request->shard()));
       response->set_bound_certificates(
           node_.Read([](const State& state) { return state.Setting(kCertificatesSetting) == kBoundCertificates; }));
+      response->set_archived_ms(node_.Read([](const State& state) { return ArchivedByAll(state.archives()); }));
       if (request->replica_id() == 0 && request->replicas().empty() &&
           node_.Read([&](const State& state) { return state.FindShard(request->shard()) != nullptr; })) {
         response->set_cluster(cluster);
@@ -421,6 +422,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       response->set_wall_ms(node_.clock()->Wall().count());
       node_.Read([&](const State& state) {
         response->set_dead_below(state.dead_below());
+        response->set_archived_ms(ArchivedByAll(state.archives()));
         response->set_feature_level(state.feature_level());
         *response->mutable_time_lane() = LaneOfShard(state, request->shard());
         response->set_writes_are_locked(!state.Setting(kWriteLocksSetting).empty());

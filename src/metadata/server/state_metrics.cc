@@ -26,6 +26,14 @@ void WriteStateMetrics(const State& state, WallTime now, metrics::Page* page) {
     page->Gauge("terrane_cluster_backup_age_seconds", "Age of the latest moment in the last backup.", {},
                 static_cast<double>(backup->age_ms()) / 1000);
   }
+  for (const v1::LastBackup& backup : ContinuousBackupsOf(state, now)) {
+    page->Gauge("terrane_cluster_backup_lag_seconds", "Age of the last change that a continuous backup has.",
+                {{"place", backup.place()}}, static_cast<double>(backup.age_ms()) / 1000);
+    page->Gauge("terrane_cluster_backup_overdue", "1 if a continuous backup has missed several rounds.",
+                {{"place", backup.place()}}, backup.is_overdue() ? 1 : 0);
+    page->Gauge("terrane_cluster_backup_damaged", "1 if the last verification of a backup has found damage.",
+                {{"place", backup.place()}}, backup.is_damaged() ? 1 : 0);
+  }
 }
 
 }  // namespace terrane::metadata

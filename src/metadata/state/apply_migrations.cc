@@ -63,10 +63,10 @@ void Transition::Abort(v1::Migration* record, const std::string& why) {
   Tell(*record);
 }
 
-absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& target) {
+absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& target, uint64_t job) {
   if (state_.IsRemoved(chunk.shard())) return LiveShard(chunk.shard()).status();
   TERRANE_ASSIGN_OR_RETURN(const v1::Shard* const shard, LiveShard(target));
-  if (shard->has_drain()) {
+  if (shard->has_drain() && (job == 0 || shard->drain().job() != job)) {
     return Refuse(
         absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
         StrCat("shard ", target, " drains, so it gets no chunks (terrane shard drain ", target, " --cancel)"));
@@ -117,6 +117,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
       }
     }
   }
+  if (command.job() != 0) TERRANE_RETURN_IF_ERROR(CheckJobWants(command));
   auto entry = state_.collections_.find(command.collection_id());
   if (entry == state_.collections_.end() || entry->second.record.state() != v1::Collection::READY) {
     return Refuse(absl::StatusCode::kNotFound, v1::ErrorDetail::NO_SUCH_COLLECTION,
@@ -147,7 +148,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat("chunk ", range.ToString(), " is on ", command.target(), " already"));
   }
-  TERRANE_RETURN_IF_ERROR(CheckTarget(*chunk, command.target()));
+  TERRANE_RETURN_IF_ERROR(CheckTarget(*chunk, command.target(), command.job()));
   if (chunk->pinned() && !command.cause().empty()) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
                   StrCat("chunk ", range.ToString(), " is pinned"));
@@ -162,6 +163,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
   record.set_mirror_ms(command.mirror_ms());
   record.set_cause(command.cause());
   record.set_pins(command.pins());
+  record.set_job(command.job());
   Answer(record);
   return absl::OkStatus();
 }

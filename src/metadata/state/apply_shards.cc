@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <set>
 
+#include "metadata/state/jobs.h"
 #include "metadata/state/transition.h"
 #include "metadata/state/zone_checks.h"
 
@@ -59,9 +60,24 @@ absl::Status Transition::Apply(const v1::MetadataCommand::NoteRegions& command) 
   return absl::OkStatus();
 }
 
+void Transition::AbortMovesTo(const std::string& shard) {
+  for (auto& [id, record] : state_.migrations_) {
+    if (record.target() != shard || record.reverses() != 0 || !migration::BeforeCommit(migration::StageOf(record)))
+      continue;
+    Change();
+    Abort(&record, StrCat("shard ", shard, " drains"));
+  }
+}
+
 absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) {
   const std::set<std::string> names(command.names().begin(), command.names().end());
   for (const std::string& name : names) TERRANE_RETURN_IF_ERROR(LiveShard(name).status());
+  for (const auto& [id, job] : state_.jobs_) {
+    if (HasEnded(job) || !names.contains(job.source())) continue;
+    return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
+                  StrCat("job ", id, " moves shard ", job.source(),
+                         ". Finish it or roll it back first (terrane job show ", id, ")"));
+  }
   const auto stays = [&](const auto& entry) { return !entry.second.has_drain() && !names.contains(entry.first); };
   if (!command.cancel() && std::ranges::none_of(state_.shards_, stays)) {
     return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN,
@@ -76,6 +92,12 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) 
       shard.mutable_drain()->clear_automatic();
     }
     if (shard.has_drain() != command.cancel()) continue;
+    // Its paused moves would otherwise wait for ever.
+    if (shard.drain().paused()) {
+      v1::JobChange resume;
+      resume.mutable_pause_drain()->set_shard(shard.name());
+      TERRANE_RETURN_IF_ERROR(Apply(resume));
+    }
     Change();
     shard.mutable_drain()->set_automatic(command.automatic());
     shard.mutable_drain()->set_began_ms(now_ms_);
@@ -83,13 +105,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::DrainShards& command) 
     if (command.cancel()) shard.clear_drain();
   }
   if (command.cancel()) return absl::OkStatus();
-  for (auto& [id, record] : state_.migrations_) {
-    if (!names.contains(record.target()) || record.reverses() != 0 ||
-        !migration::BeforeCommit(migration::StageOf(record)))
-      continue;
-    Change();
-    Abort(&record, StrCat("shard ", record.target(), " drains"));
-  }
+  for (const std::string& name : names) AbortMovesTo(name);
   if (!command.unpin()) return absl::OkStatus();
   for (auto& [id, entry] : state_.collections_) {
     for (auto& [min, chunk] : entry.chunks) {

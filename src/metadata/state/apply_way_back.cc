@@ -27,6 +27,7 @@ void Transition::OpenWindow(v1::Migration* record) {
   v1::Migration& back = state_.migrations_[id];
   back.set_id(id);
   back.set_reverses(record->id());
+  back.set_job(record->job());
   back.set_reversible_until_ms(record->reversible_until_ms());
   back.set_collection_id(record->collection_id());
   *back.mutable_range() = record->range();

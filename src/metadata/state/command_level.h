@@ -131,6 +131,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kVersion02Level;
     case Command::kStartMigration: {
       const Command::StartMigration& start = command.start_migration();
+      if (start.job() != 0) return kVersion03Level;
       if (start.pins() || !start.cause().empty()) return kPlacementLevel;
       return start.reversible_ms() != 0 || start.mirror_ms() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     }
@@ -162,6 +163,8 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
       return kVersion02Level;
     case Command::kChangeStep:
     case Command::kStartBatch:
+    case Command::kChangeJob:
+    case Command::kChangeArchive:
       return kVersion03Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

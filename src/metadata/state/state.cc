@@ -171,6 +171,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.set_write_gate());
     case v1::MetadataCommand::kChangeStep:
       return Apply(command.change_step());
+    case v1::MetadataCommand::kChangeJob:
+      return Apply(command.change_job());
+    case v1::MetadataCommand::kChangeArchive:
+      return Apply(command.change_archive());
     case v1::MetadataCommand::kAnnounceNode:
       return Apply(command.announce_node());
     case v1::MetadataCommand::kChangeNodes:
@@ -336,6 +340,8 @@ v1::RequestSettings State::SettingsForRequests() const {
   if (int32_t ms = 0; absl::SimpleAtoi(Setting(kWriteTimeoutSetting), &ms)) settings.set_write_timeout_ms(ms);
   settings.set_write_locks(Setting(kWriteLocksSetting));
   settings.set_icu(libraries_.icu());
+  settings.set_has_backup_schedule(
+      std::ranges::any_of(archives_, [](const auto& entry) { return IsRunByProxies(entry.second); }));
   return settings;
 }
 
@@ -459,6 +465,8 @@ v1::MetadataState State::ToProto() const {
   if (libraries_.icu() != 0) *proto.mutable_libraries() = libraries_;
   proto.set_libraries_since_ms(libraries_since_ms_);
   for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
+  for (const auto& [id, job] : jobs_) *proto.add_jobs() = job;
+  for (const auto& [place, archive] : archives_) *proto.add_archives() = archive;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
   for (const auto& [name, role] : roles_) *proto.add_roles() = role;
@@ -511,6 +519,8 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   state.libraries_ = proto.libraries();
   state.libraries_since_ms_ = proto.libraries_since_ms();
   for (const auto& record : proto.migrations()) state.migrations_[record.id()] = record;
+  for (const auto& job : proto.jobs()) state.jobs_[job.id()] = job;
+  for (const auto& archive : proto.archives()) state.archives_[archive.place()] = archive;
   for (const auto& [name, value] : proto.settings()) state.settings_[name] = value;
   for (const auto& user : proto.users()) state.users_[user.name()] = user;
   for (const auto& role : proto.roles()) state.roles_[{role.database(), role.name()}] = role;

@@ -33,6 +33,7 @@
 #include "cluster/access/roles.h"
 #include "common/base/ids.h"
 #include "common/limits/feature_level.h"
+#include "metadata/state/archives.h"
 #include "metadata/state/catalog_history.h"
 #include "metadata/state/chunk_table.h"
 #include "metadata/state/former_collections.h"
@@ -130,6 +131,9 @@ class State {
   const CatalogHistory& catalog_history() const { return catalog_history_; }
   const FormerCollections& former_collections() const { return former_collections_; }
   const StepTable& steps() const { return steps_; }
+  // Moves of shards, by id: all that have not ended, and the last ones that have.
+  const std::map<uint64_t, v1::Job>& jobs() const { return jobs_; }
+  const Archives& archives() const { return archives_; }
   const v1::Migration* FindMigration(uint64_t id) const;
   // Whether the move waits for its turn among those of a batch.
   bool WaitsInBatch(const v1::Migration& record) const;
@@ -196,6 +200,8 @@ class State {
   v1::LibraryVersions libraries_;
   int64_t libraries_since_ms_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
+  std::map<uint64_t, v1::Job> jobs_;  // this field and the next: from feature level 21 on
+  Archives archives_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;
   std::map<std::string, v1::User, std::less<>> users_;     // by their full names

@@ -30,6 +30,13 @@ class Transition {
   // apply_steps.cc
   class Steps;
   absl::Status Apply(const v1::StepChange& change);
+  // apply_jobs.cc
+  class Jobs;
+  absl::Status Apply(const v1::JobChange& change);
+  absl::Status CheckJobWants(const v1::MetadataCommand::StartMigration& move);
+  // apply_archives.cc
+  class ArchiveChanges;
+  absl::Status Apply(const v1::ArchiveChange& change);
   // apply_cluster.cc
   absl::Status Apply(const v1::MetadataCommand::InitializeCluster& command);
   absl::Status Apply(const v1::MetadataCommand::RegisterShard& command);
@@ -127,8 +134,8 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::FreeChunk& command);
   // Adds the record of a move of the chunk, which must be free.
   v1::Migration& AddMigration(v1::Chunk* chunk, const std::string& target, uint32_t target_copy);
-  // Refuses a target that does not take this range now.
-  absl::Status CheckTarget(const v1::Chunk& chunk, const std::string& target);
+  // Refuses a target that does not take this range now. A job may bring chunks back to the shard that it drains.
+  absl::Status CheckTarget(const v1::Chunk& chunk, const std::string& target, uint64_t job = 0);
   // Ends a move that is not committed, without waiting for the coordinator.
   void Abort(v1::Migration* record, const std::string& why);
   // apply_pause.cc
@@ -162,6 +169,8 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::NoteRegions& command);
   // Refuses the command if the shard is unknown or removed.
   absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
+  // For a shard that begins to drain. Ways back continue.
+  void AbortMovesTo(const std::string& shard);
   void LoseChunks(const v1::MetadataCommand::RemoveShard& command);
   void PassToHeir(uint64_t lost_id);
   // apply_nodes.cc

@@ -3,6 +3,7 @@
 #include "net/rpc/stream.h"
 #include "terrane/v1/access.stubs.h"
 #include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/jobs.stubs.h"
 #include "terrane/v1/nodes.stubs.h"
 #include "terrane/v1/placement.stubs.h"
 #include "terrane/v1/workload.stubs.h"
@@ -243,6 +244,31 @@ class NodesForwarder final : public Forwarder<v1::Nodes> {
   }
 };
 
+class JobsForwarder final : public Forwarder<v1::Jobs> {
+ public:
+  using Forwarder::Forwarder;
+
+  Reactor* List(Context* context, const v1::ListJobsRequest* in, v1::ListJobsResponse* out) override {
+    return Pass(&Base::List, context, in, out);
+  }
+  Reactor* MoveShard(Context* context, const v1::MoveShardRequest* in, v1::MoveShardResponse* out) override {
+    return Pass(&Base::MoveShard, context, in, out);
+  }
+  Reactor* Steer(Context* context, const v1::SteerJobRequest* in, v1::JobInfo* out) override {
+    return Pass(&Base::Steer, context, in, out);
+  }
+  Reactor* ScheduleBackup(Context* context, const v1::ScheduleBackupRequest* in,
+                          v1::ScheduleBackupResponse* out) override {
+    return Pass(&Base::ScheduleBackup, context, in, out);
+  }
+  Reactor* LeaseBackup(Context* context, const v1::LeaseBackupRequest* in, v1::LeaseBackupResponse* out) override {
+    return Pass(&Base::LeaseBackup, context, in, out);
+  }
+  Reactor* AskForBackup(Context* context, const v1::AskForBackupRequest* in, v1::AskForBackupResponse* out) override {
+    return Pass(&Base::AskForBackup, context, in, out);
+  }
+};
+
 class UsersForwarder final : public Forwarder<v1::Users> {
  public:
   using Forwarder::Forwarder;
@@ -332,6 +358,7 @@ std::vector<std::unique_ptr<grpc::Service>> MakeClusterForwarders(const Forwardi
   services.push_back(std::make_unique<ClusterForwarder>(forwarding));
   services.push_back(std::make_unique<PlacementForwarder>(forwarding));
   services.push_back(std::make_unique<NodesForwarder>(forwarding));
+  services.push_back(std::make_unique<JobsForwarder>(forwarding));
   services.push_back(std::make_unique<UsersForwarder>(forwarding));
   services.push_back(std::make_unique<WorkloadForwarder>(forwarding));
   services.push_back(std::make_unique<LoginService>(forwarding));

@@ -5,6 +5,7 @@
 #include "terrane/v1/backup_jobs.stubs.h"
 #include "terrane/v1/changes.stubs.h"
 #include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/jobs.stubs.h"
 #include "terrane/v1/metadata.stubs.h"
 #include "terrane/v1/node_links.stubs.h"
 #include "terrane/v1/nodes.stubs.h"
@@ -36,6 +37,7 @@ std::vector<rpc::RoleService> ServicesOfRoles() {
       RoleService::Of<v1::Backups>(/*has_front=*/false),
       RoleService::Of<v1::Cluster>(/*has_front=*/false),
       RoleService::Of<v1::Collections>(/*has_front=*/false),
+      RoleService::Of<v1::Jobs>(/*has_front=*/false),
       RoleService::Of<v1::Nodes>(/*has_front=*/false),
       RoleService::Of<v1::Placement>(/*has_front=*/false),
       RoleService::Of<v1::Users>(/*has_front=*/false),

@@ -108,6 +108,12 @@ void Retention::TrimOplog() {
     keep = std::max(keep, last_before(now - options_.oplog_age));
   }
   const storage::DiskUsage disk = core_->store->Disk().value_or(storage::DiskUsage());
+  if (const WallTime archived = options_.archived_until ? options_.archived_until() : WallTime(0);
+      archived > WallTime(0) && keep > first) {
+    const uint64_t usable = disk.free_bytes - std::min(disk.free_bytes, disk.reserve_bytes) + bytes;
+    const uint64_t room = std::min(disk.total_bytes / 5, usable / 2);
+    keep = std::min(keep, std::max(last_before(archived), after_removing(bytes - std::min(bytes, room))));
+  }
   if (disk.IsFull()) {
     const uint64_t missing = disk.reserve_bytes + disk.reserve_bytes / 2 - disk.free_bytes;
     const WallTime now = std::max(core_->clock->Wall(), core_->proposer->LogWall());

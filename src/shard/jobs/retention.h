@@ -26,6 +26,8 @@ struct RetentionOptions {
   int64_t least_retries_to_end = 256;
   // Whether the wall time may decide which oplog entries are too old. Null: always.
   std::function<bool()> clock_is_sure = nullptr;
+  // A backup still needs the entries after this time. Null or 0: there is no such backup.
+  std::function<WallTime()> archived_until = nullptr;
 };
 
 // Use it from one thread. It reads from the disk and, for retry records, waits for the log.
@@ -34,7 +36,7 @@ class Retention {
   Retention(const Core* core, RetentionOptions options) : core_(core), options_(std::move(options)) {}
 
   // Lets the applier remove oplog entries that are too old, exceed the allowed size or fill the disk. Entries that a
-  // pin needs stay.
+  // pin needs stay. Those that a backup needs may take a fifth of the disk, and never more than they leave free.
   void TrimOplog();
 
   // Reads the next retry records of the chunks that this shard owns, and logs the removal of those that have expired at

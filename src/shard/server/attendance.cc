@@ -57,6 +57,17 @@ void Attendance::Run() {
   if (!registered_ || refused_) return;
   core_->proposer->ServingTerm().ok() ? Beat() : AskIfRemoved();
   if (!refused_) AskIfCertificatesAreBound();
+  if (!refused_) AskAboutBackups();
+}
+
+void Attendance::AskAboutBackups() {
+  constexpr std::chrono::seconds kBetweenQuestionsAboutBackups(10);
+  const MonotonicTime now = Clock::System()->Now();
+  if (now < next_backup_question_ || core_->proposer->ServingTerm().ok() || !core_->proposer->Knows(kVersion03Level))
+    return;
+  if (std::exchange(next_backup_question_, now + kBetweenQuestionsAboutBackups) == MonotonicTime(0))
+    return;  // it has just registered
+  if (const auto answer = Ask(); answer.ok()) archived_ms_ = answer->archived_ms();
 }
 
 absl::StatusOr<v1::RegisterShardResponse> Attendance::Ask() {
@@ -130,6 +141,7 @@ void Attendance::Register() {
     return;
   }
   if (answer->bound_certificates()) rpc::PeerBindings::OfProcess().Bind();
+  archived_ms_ = answer->archived_ms();
   core_->proposer->SetLane(LaneOf(answer->time_lane()));
   // This request did not name the directory, because the log was not open yet. Register again with it, so that the
   // metadata service can recognize an old copy (trap T51).
@@ -177,6 +189,7 @@ void Attendance::Beat() {
     LogWarn("shard", "the metadata service does not take the heartbeat; trying again", {{"status", answer.status()}});
   if (!answer.ok()) return;
   writes_are_locked_ = answer->writes_are_locked();
+  archived_ms_ = answer->archived_ms();
   core_->proposer->SetLane(LaneOf(answer->time_lane()));
   const WallTime wall = core_->clock->Wall();
   const MonotonicTime now = core_->clock->Now();

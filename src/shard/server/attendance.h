@@ -55,6 +55,10 @@ class Attendance {
   // By db.fsyncLock(), as of the last answered heartbeat.
   bool WritesAreLocked() const { return writes_are_locked_; }
 
+  // A continuous backup still needs the changes after this time. 0: there is none. Until the metadata service has answered, all
+  // changes count as needed.
+  WallTime ArchivedUntil() const { return WallTime(archived_ms_.load()); }
+
   // Why the metadata service has not accepted this replica yet, for people. Empty: it has, or was not asked.
   std::string Waiting() const {
     std::lock_guard lock(waiting_mutex_);
@@ -78,6 +82,8 @@ class Attendance {
   void AskIfRemoved();
   // Followers must hear of that too, and they send no heartbeats.
   void AskIfCertificatesAreBound();
+  // A follower must keep the same changes as its leader, because it may do the work of a backup, or take over.
+  void AskAboutBackups();
   absl::StatusOr<terrane::v1::RegisterShardResponse> Ask();
   // Returns whether the answer says so, after calling on_removed.
   bool EndIfRemoved(const absl::Status& answer);
@@ -100,6 +106,7 @@ class Attendance {
   bool beat_failed_ = false;        // the last one; it was logged
   MonotonicTime next_question_{0};  // for AskIfRemoved
   MonotonicTime next_binding_question_{0};
+  MonotonicTime next_backup_question_{0};
   bool clock_was_off_ = false;  // at the last answered heartbeat; it was logged
   // What the wall clock showed when the monotonic clock was 0, computed at the last answered heartbeat. kUnknown if the
   // clocks did not agree with the metadata service's.
@@ -111,6 +118,7 @@ class Attendance {
   const std::shared_ptr<std::atomic<bool>> raising_ =
       std::make_shared<std::atomic<bool>>(false);  // the same: RaiseLevel
   std::atomic<bool> writes_are_locked_{false};
+  std::atomic<int64_t> archived_ms_{1};
   mutable std::mutex waiting_mutex_;
   std::string waiting_;
   std::unique_ptr<Periodic> loop_;

@@ -240,7 +240,8 @@ class ShardServerImpl final : public ShardServer {
     upkeep_.Start(&host(), transfers_.files(), &watch_.attendance(),
                   {.oplog_age = options_.keep_changes,
                    .oplog_bytes = static_cast<uint64_t>(options_.keep_changes_bytes),
-                   .clock_is_sure = [this] { return clock_.Look().IsSure(); }});
+                   .clock_is_sure = [this] { return clock_.Look().IsSure(); },
+                   .archived_until = [this] { return watch_.attendance().ArchivedUntil(); }});
     recheck_ = std::make_unique<DamageRecheck>(host().core().store, [this] { return replica_.log(); });
     metrics_.emplace([this](metrics::Page* page) {
       services_.statistics()->WriteMetrics(page);

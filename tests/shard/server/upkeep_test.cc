@@ -396,6 +396,24 @@ TEST_F(UpkeepTest, OplogIsTrimmedUpToTheLeastPin) {
   EXPECT_GT(host_->store().FirstOplogPosition(), pinned);
 }
 
+TEST_F(UpkeepTest, OplogKeepsWhatABackupLacks) {
+  for (int id = 0; id < 10; ++id) InsertMany(id, 1);
+  const Position last = host_->store().AppliedPosition();
+  WallTime archived(1);
+  Retention retention(&host_->core(), {.oplog_age = std::chrono::milliseconds(-1000),
+                                       .oplog_bytes = 1,
+                                       .trim_at_least = 1,
+                                       .archived_until = [&archived] { return archived; }});
+  const Position first = host_->store().FirstOplogPosition();
+  retention.TrimOplog();
+  InsertMany(10, 1);
+  EXPECT_EQ(host_->store().FirstOplogPosition(), first);
+  archived = Clock::System()->Wall() + std::chrono::seconds(1);
+  retention.TrimOplog();
+  InsertMany(11, 1);
+  EXPECT_GE(host_->store().FirstOplogPosition(), last);
+}
+
 TEST_F(UpkeepTest, AReaderOfRecentChangesDoesNotNoticeATrim) {
   for (int id = 0; id < 500; ++id) InsertMany(id, 1);
   storage::Store& store = host_->store();

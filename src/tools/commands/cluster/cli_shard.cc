@@ -108,6 +108,7 @@ void AddShardCommands(Command& root, Cli& cli) {
       .Example("terrane shard add --dir /tmp/terrane")
       .Add("--replicas", &add->replicas, 1, "1, 3 or 5 (default: as many as the cluster was made with)");
   group.Find("add")->Add("--dry-run", &add->dry_run, "Only show what would move to it; works with any cluster");
+  AddShardMoveCommand(group, cli);
   AddDrainCommands(group, cli);
   AddReplicaCommands(group, cli);
 }

@@ -207,6 +207,17 @@ void ShowReplicaTable(Cli& cli, const v1::StatusResponse& status) {
   for (const std::string& line : ReplicaTable(status)) cli.Line(StrCat(std::exchange(label, "             "), line));
 }
 
+void ShowBackups(Cli& cli, const v1::StatusResponse& status) {
+  const auto show = [&cli](const v1::LastBackup& backup) {
+    const std::string age = FormatMillis(static_cast<double>(backup.age_ms())) + " old";
+    cli.Line(StrCat("  backup     ", backup.until_ms() == 0 ? "unfinished" : age, ", in ", backup.place()));
+  };
+  for (const v1::LastBackup& backup : status.continuous_backups()) show(backup);
+  if (status.has_last_backup() &&
+      !std::ranges::contains(status.continuous_backups(), status.last_backup().place(), &v1::LastBackup::place))
+    show(status.last_backup());
+}
+
 absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(const v1::StatusResponse status, AskForStatus(*client, cli.Deadline()));
@@ -234,12 +245,16 @@ absl::StatusOr<int> ShowStatus(Cli& cli, const StatusOptions&) {
   }
   if (status.has_survives()) cli.Line(SurvivalLine(status));
   if (!status.balancer().empty()) cli.Line("  balancer   " + status.balancer());
-  if (status.has_last_backup()) {
-    cli.Line(StrCat("  backup     ", FormatMillis(static_cast<double>(status.last_backup().age_ms())), " old, in ",
-                    status.last_backup().place()));
-  }
+  ShowBackups(cli, status);
   ShowTransports(cli, status);
+  std::map<uint64_t, int> moves_of_jobs;
+  for (const v1::Migration& m : status.active_migrations()) moves_of_jobs[m.job()] += m.reverses() == 0 ? 1 : 0;
+  moves_of_jobs.erase(0);
+  for (const auto& [job, moves] : moves_of_jobs)
+    cli.Line(StrCat("  job ", job, "      moves a shard, with ", Plural(moves, "open move"), ". See terrane job show ",
+                    job));
   for (const v1::Migration& m : status.active_migrations()) {
+    if (m.job() != 0) continue;
     // The move that it would take back has a line.
     if (m.reverses() != 0 && m.wish() == v1::Migration::NO_WISH) continue;
     cli.Line(StrCat("  move ", m.id(), "     ", m.source(), " -> ", m.target(), ", ",

@@ -1,23 +1,20 @@
 // terrane backup create|list|verify|prune, terrane restore.
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <filesystem>
-#include <fstream>
-#include <thread>
+#include <csignal>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_format.h"
 #include "backup/backup_maker.h"
 #include "backup/backup_prune.h"
+#include "backup/backup_secret.h"
 #include "backup/restorer.h"
-#include "cluster/workload/filter_shape.h"
+#include "backup/running_backup.h"
 #include "common/base/progress.h"
 #include "common/base/units.h"
+#include "common/limits/backup_limits.h"
 #include "common/runtime/process.h"
 #include "document/json/json_dates.h"
-#include "storage/archive/s3_keys.h"
 #include "tools/cli_command.h"
+#include "tools/commands/data/cli_backup_schedule.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
@@ -26,8 +23,6 @@ namespace terrane::tools {
 namespace {
 
 constexpr std::chrono::seconds kTimeForBackupCall(60);
-constexpr std::chrono::seconds kBetweenFollowingBackups(10);
-constexpr std::chrono::milliseconds kBetweenLooksForInterrupt(50);
 
 struct BackupOptions {
   std::string place;
@@ -45,39 +40,10 @@ bool BackupIsInterrupted() {
   return Interrupted() != 0;
 }
 
-// False: the command is interrupted.
-bool SleepBetweenBackups(std::chrono::milliseconds length) {
-  for (; length.count() > 0 && !BackupIsInterrupted(); length -= kBetweenLooksForInterrupt)
-    std::this_thread::sleep_for(std::min(length, kBetweenLooksForInterrupt));
-  return !BackupIsInterrupted();
-}
-
 absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
-  constexpr size_t kShortestSecret = 16, kLongestSecret = 4096;
   if (options.key_file && options.key_command) return InvalidArgument("give --key-file or --key-command, not both");
-  const std::string option = options.key_file ? "--key-file" : "--key-command";
-  constexpr size_t kLongestText = 2 * kLongestSecret;  // with white space
-  std::string secret(kLongestText + 1, '\0');
-  if (options.key_file) {
-    std::ifstream file(*options.key_file, std::ios::binary);
-    file.read(secret.data(), std::ssize(secret));
-    if (!file.is_open() || file.bad())
-      return InvalidArgument("--key-file: cannot read ", *options.key_file, ": ", std::strerror(errno));
-    secret.resize(static_cast<size_t>(file.gcount()));
-  } else {
-    absl::StatusOr<std::string> output = archive::OutputOfKeyCommand(options.key_command.value_or(""), option);
-    if (!output.ok()) return FailedPrecondition(MessageOf(output.status()));
-    secret = *std::move(output);
-  }
-  const bool is_endless = secret.size() > kLongestText;
-  // Editors and shells add these.
-  if (secret.starts_with("\xef\xbb\xbf")) secret.erase(0, 3);
-  absl::StripTrailingAsciiWhitespace(&secret);
-  if (is_endless || secret.size() > kLongestSecret)
-    return InvalidArgument(option, ": a key has at most ", kLongestSecret, " bytes");
-  if (secret.size() >= kShortestSecret) return secret;
-  return InvalidArgument(option, ": the key has ", secret.size(), " bytes, and needs at least ", kShortestSecret,
-                         ". To make one: openssl rand -base64 32");
+  return options.key_file ? SecretInFile(*options.key_file, "--key-file")
+                          : SecretOfCommand(options.key_command.value_or(""), "--key-command");
 }
 
 absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const BackupOptions& options) {
@@ -187,26 +153,34 @@ class LongCommand {
   };
 };
 
-absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
-  const std::chrono::milliseconds pause = options.follow.limit.value_or(kBetweenFollowingBackups);
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
-  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  LongCommand command(&cli);
-  BackupWishes wishes = options.wishes;
-  wishes.jobs = options.jobs;
-  std::error_code ignored;
-  wishes.place =
-      options.place.starts_with("s3://") ? options.place : std::filesystem::absolute(options.place, ignored).native();
-  wishes.place = workload::Excerpt(wishes.place, 2000);
-  BackupMaker maker(client.get(), store.get(), wishes, command.Call(), command.tell(),
-                    [&](const std::string& text) { command.Warn(text); });
-  TERRANE_RETURN_IF_ERROR(maker.Begin());
-  if ((options.follow.wanted || wishes.keep) && !maker.archives())
-    return FailedPrecondition(wishes.keep ? "--keep" : "--follow",
-                              " needs change streams, which this cluster lacks; see terrane upgrade status");
-  for (bool first = true; first || (options.follow.wanted && maker.Pause(pause, SleepBetweenBackups)); first = false) {
+// False: nobody else adds to the archive, so this command must.
+absl::StatusOr<bool> LeaveToRunningBackup(client::Client& client, const BackupStore& store,
+                                          const BackupOptions& options, LongCommand& command) {
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<v1::JobInfo> job,
+                           FindRunningBackup(client, store, NameOfBackupPlace(options.place), command.Call()));
+  if (!job) return false;
+  if (options.follow.wanted) {
+    if (!job->archive().has_schedule()) return false;
+    return FailedPrecondition("the cluster adds to this backup by itself, so leave out --follow (terrane job show ",
+                              job->id(), ")");
+  }
+  if (options.wishes.keep || options.jobs.bytes_per_second > 0 || options.jobs.through_command) {
+    command.Warn(StrCat("job ", job->id(), " adds to this backup, and uses its own options in the place of --keep, ",
+                        "--max-rate and --through-command"));
+  }
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<MadeBackup> made,
+                           AskRunningBackup(client, *job, options.wishes.new_base, command.Call(), command.tell()));
+  if (made) command.Report(*made, options.place);
+  return made.has_value();
+}
+
+absl::Status MakeBackups(Cli& cli, const BackupOptions& options, BackupMaker& maker, BackupRounds& rounds,
+                         LongCommand& command) {
+  const std::chrono::milliseconds pause = options.follow.limit.value_or(kUsualBackupPause);
+  for (bool first = true; first || (options.follow.wanted && rounds.Pause(maker, pause, BackupIsInterrupted));
+       first = false) {
     if (!first) command.CountTimeAnew();
-    const absl::StatusOr<MadeBackup> made = maker.Make();
+    const absl::StatusOr<MadeBackup> made = rounds.Make(maker);
     command.Erase();
     if (made.ok()) {
       command.Report(*made, StrCat(options.place, options.key_file      ? " --key-file " + *options.key_file
@@ -223,6 +197,41 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
       return made.status();
     }
   }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
+  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  LongCommand command(&cli);
+  TERRANE_ASSIGN_OR_RETURN(const bool is_done, LeaveToRunningBackup(*client, *store, options, command));
+  if (is_done) return kExitOk;
+  BackupWishes wishes = options.wishes;
+  wishes.jobs = options.jobs;
+  wishes.place = NameOfBackupPlace(options.place);
+  BackupRounds rounds(wishes.place);
+  std::optional<CommandLease> lease;
+  if (options.follow.wanted) {
+    wishes.every = std::max(options.follow.limit.value_or(kUsualBackupPause), std::chrono::milliseconds(1));
+    wishes.noted = [&lease] {
+      if (lease) lease->Renew();
+    };
+  }
+  const Tell tell = [&](const std::string& line) {
+    rounds.SetProgress(line);
+    return command.tell()(line);
+  };
+  BackupMaker maker(client.get(), store.get(), wishes, command.Call(), tell,
+                    [&](const std::string& text) { command.Warn(text); });
+  TERRANE_RETURN_IF_ERROR(maker.Begin());
+  if ((options.follow.wanted || wishes.keep) && !maker.archives())
+    return FailedPrecondition(wishes.keep ? "--keep" : "--follow",
+                              " needs change streams, which this cluster lacks; see terrane upgrade status");
+  if (options.follow.wanted && maker.has_jobs()) lease.emplace(client.get(), &rounds);
+  const absl::Status made = MakeBackups(cli, options, maker, rounds, command);
+  // Other signals come from a machine that shuts down or a terminal that closes, and nobody may notice.
+  if (options.follow.wanted && Interrupted() == SIGINT) maker.End().IgnoreError();
+  TERRANE_RETURN_IF_ERROR(made);
   return kExitOk;
 }
 
@@ -340,12 +349,7 @@ void AddBackupCommands(Command& root, Cli& cli) {
   const auto options = std::make_shared<BackupOptions>();
   const auto add_place = [&options](Command& command) {
     command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
-    command.Add("--s3-endpoint", &options->s3.endpoint, "Address of the S3 store (default: AWS_ENDPOINT_URL)")
-        .Type("URL");
-    command.Add("--s3-addressing", &options->s3.addressing, "path, or virtual for the bucket in the host name")
-        .Type("STYLE");
-    command.Add("--s3-instance-role", &options->s3.instance_role,
-                "Without other keys, use the role of this EC2 instance");
+    AddS3Options(command, &options->s3);
     const auto set = [](std::optional<std::string>* target) {
       return [target](const std::string& text) {
         *target = text;
@@ -356,19 +360,8 @@ void AddBackupCommands(Command& root, Cli& cli) {
     command.Add("--key-command", "COMMAND", "The same with a shell command that prints the key",
                 set(&options->key_command));
   };
-  const auto add_write_options = [&options](Command& command) {
-    command
-        .Add("--s3-encryption", &options->s3.encryption,
-             "The store encrypts new files: AES256, aws:kms or aws:kms:dsse")
-        .Type("KIND");
-    command.Add("--s3-kms-key", &options->s3.kms_key, "The store encrypts them with this key of KMS").Type("ID");
-  };
   const auto add_job_options = [&options](Command& command) {
-    command.Add("--max-rate", "SIZE", "Each shard stores or fetches at most so much in a second, such as 100MB",
-                [rate = &options->jobs.bytes_per_second](const std::string& text) -> absl::Status {
-                  TERRANE_ASSIGN_OR_RETURN(*rate, ParseBytes(text));
-                  return absl::OkStatus();
-                });
+    AddBackupRate(command, &options->jobs.bytes_per_second);
     command.Add("--through-command", &options->jobs.through_command,
                 "All files pass through this command; the shards learn neither the place nor the keys of S3");
   };
@@ -379,20 +372,21 @@ void AddBackupCommands(Command& root, Cli& cli) {
     add_place(command);
     return command;
   };
-  Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, list, verify, prune");
+  Command& group = root.AddCommand("backup", "A copy of the whole cluster: create, schedule, list, verify, prune");
   group.ListedAs(kCopiesListing).Hint("To bring back all of it, or one collection: terrane restore FOLDER");
   Command& create =
       add(group, "create", "Copy the cluster while it serves, or add its changes to a backup", CreateBackup);
-  add_write_options(create);
+  AddS3WriteOptions(create, &options->s3);
   add_job_options(create);
   create.Add("--follow", &options->follow, "Add changes until Ctrl-C, with this pause (default 10s)");
   create.Add("--new-base", &options->wishes.new_base, "Copy all documents again, so that older bases can be pruned");
   create.Add("--keep", &options->wishes.keep, "Keep the moments of this time, such as 168h: renew the base, and prune");
+  AddBackupSchedule(group, cli);
   Command& prune =
       AddCommand(group, cli, "prune", "Remove the bases that only older moments need", options, PruneBackup);
   prune.Example("terrane backup prune /backups/shop --keep 168h");
   add_place(prune);
-  add_write_options(prune);
+  AddS3WriteOptions(prune, &options->s3);
   prune.Add("--keep", &options->wishes.keep, "The moments of this time before the last one stay").Required();
   prune.Add("--dry-run", &options->dry_run, "Only show what would be removed");
   add(group, "list", "Show which moments a backup can restore", ListBackups);

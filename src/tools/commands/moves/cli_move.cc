@@ -244,7 +244,7 @@ absl::StatusOr<int> WatchMove(Cli& cli, client::Client& client, uint64_t id,
 
 void AddMoveCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("move", "Moves of chunks: list, show, watch, pause, abort, ...");
-  group.Alias("moves").Alias("migration").Alias("migrations");
+  group.ListedAs(kMovesListing).Alias("moves").Alias("migration").Alias("migrations");
   group.Hint("To start a move: terrane chunk move COLLECTION --key KEY --to SHARD");
   auto list = std::make_shared<MoveListOptions>();
   AddCommand(group, cli, "list", "List running and past moves", list, ListMoves)
