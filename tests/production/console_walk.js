@@ -8,6 +8,8 @@ const [url, terranePath, chromiumPath] = process.argv.slice(2);
 const terrane = (...words) => execFileSync(terranePath, [...words, '--dir', 'cluster']);
 const shoot = (page, name) => page.screenshot({path: `${name}.png`, fullPage: true});
 
+const open = (page, name) => page.getByRole('link', {name, exact: true}).press('Enter');
+
 async function logIn(page, user, password) {
   await page.getByLabel('User').fill(user);
   await page.keyboard.press('Tab');
@@ -18,19 +20,46 @@ async function logIn(page, user, password) {
 // With the keyboard alone.
 async function moveAChunk(page) {
   terrane('settings', 'set', 'test.pause_at', 'verifying');
+  await open(page, 'Shards');
   await page.getByLabel('Search').fill('shop.ORD');
   await page.getByText('1 to 1 of 1', {exact: true}).waitFor();
   await page.waitForFunction(() => [...document.querySelectorAll('.chunk')].every((chunk) => chunk.title.startsWith('shop.orders')));
-  await page.getByRole('link', {name: 'Shards'}).press('Enter');
+  await open(page, 'Overview');
+  await page.getByText('Healthy').waitFor();
+  await open(page, 'Shards');
+  await page.locator('#map:focus').waitFor();
   for (const key of ['Tab', 'ArrowRight', 'Enter', 'Tab', 'Enter']) await page.keyboard.press(key);
   await page.getByText('Move 1 was started.').waitFor();
-  await page.getByRole('cell', {name: 'verifying', exact: true}).waitFor();
   await page.locator('.chunk.moving').waitFor();
   await shoot(page, 'moving');
+  await open(page, 'Jobs');
+  await page.getByRole('cell', {name: 'verifying', exact: true}).waitFor();
+  await page.getByRole('button', {name: 'Pause job 1'}).press('Enter');
+  await page.getByRole('button', {name: 'Resume job 1'}).press('Enter');
+  await page.getByRole('button', {name: 'Pause job 1'}).waitFor();
   terrane('settings', 'reset', 'test.pause_at');
   await page.getByRole('cell', {name: /equal on both sides/}).waitFor();
   await page.getByRole('cell', {name: /^writes .* reads /}).waitFor();
+  await open(page, 'Shards');
   await page.getByText('It is on s2').waitFor();
+}
+
+const shardWithoutKinds = () => (JSON.parse(terrane('chunk', 'list', 'shop.kinds', '--json')).chunks[0].chunk.shard === 's1' ? 's2' : 's1');
+
+async function steerJobs(page) {
+  await open(page, 'Jobs');
+  const {id} = JSON.parse(terrane('chunk', 'move', 'shop.kinds', '--key', '{"_id": 0}', '--to', shardWithoutKinds(), '--reversible', '1h', '--json')).migration;
+  terrane('backup', 'schedule', 'scheduled', '--keep', '1h', '--wait');
+  await page.getByRole('cell', {name: /of its window/}).waitFor();
+  await page.getByRole('button', {name: 'Pause job backup:1'}).waitFor();
+  await shoot(page, 'jobs');
+  page.on('dialog', (dialog) => dialog.accept());
+  await page.getByRole('button', {name: `Roll back job ${id}`}).click();
+  await page.getByRole('cell', {name: 'rolled back', exact: true}).first().waitFor();
+  await page.getByRole('button', {name: 'Pause job backup:1'}).click();
+  await page.getByRole('button', {name: 'Resume job backup:1'}).waitFor();
+  await page.getByRole('button', {name: 'Cancel job backup:1'}).click();
+  await page.getByText('No job is running.').waitFor();
 }
 
 async function findHostileText(page) {
@@ -52,6 +81,7 @@ async function findHostileText(page) {
 }
 
 async function findLikeMongosh(page) {
+  await open(page, 'Documents');
   await page.getByLabel('Collection', {exact: true}).fill('shop.kinds');
   await page.getByLabel('Sort').fill('{_id: -1}');
   await page.getByRole('button', {name: 'Find', exact: true}).click();
@@ -71,16 +101,19 @@ async function findLikeMongosh(page) {
 }
 
 async function lookAround(page) {
-  await page.getByText('terrane index create shop.orders \'{"n": 1, "<i>": 1}\'').waitFor();
-  await page.getByRole('cell', {name: '<b>reports</b>'}).waitFor();
-  await page.getByText('It can restore each moment').waitFor();
-  await page.getByText('The balancer is').waitFor();
   await page.getByRole('button', {name: 'Next'}).click();
   await page.getByText(/^21 to /).waitFor();
   await page.getByRole('button', {name: 'Previous'}).click();
   await page.getByText(/^1 to 20 /).waitFor();
+  await open(page, 'Queries');
+  await page.getByText('terrane index create shop.orders \'{"n": 1, "<i>": 1}\'').waitFor();
+  await page.getByRole('cell', {name: '<b>reports</b>'}).waitFor();
+  await open(page, 'Balancer');
+  await page.getByText('The balancer is').waitFor();
+  await open(page, 'Overview');
+  await page.getByText(/^It can restore each moment from \S+Z to \S+Z/).waitFor();
   await page.locator('#span').selectOption('3 minutes');
-  await page.getByText(/^Shaded: \d+ move/).waitFor();
+  await page.getByText(/^Marked at the top: \d+ move/).waitFor();
   await page.getByText(/^peak [1-9]/).first().waitFor();
 }
 
@@ -101,13 +134,16 @@ async function main() {
     await logIn(page, 'admin', process.env.TERRANE_PASSWORD);
     await page.getByText('Healthy').waitFor();
     await moveAChunk(page);
+    await steerJobs(page);
     await findLikeMongosh(page);
     await findHostileText(page);
     await lookAround(page);
     await shoot(page, 'light');
 
     terrane('cluster', 'kill', 's3-b');
-    await page.getByText('terrane shard replica replace').waitFor();
+    await page.locator('#problems').getByText('terrane shard replica replace').waitFor();
+    await open(page, 'Nodes');
+    await page.locator('#trouble').waitFor();
     await page.locator('#node-list').getByText(/^silent/).waitFor();
     await page.getByRole('button', {name: 'Light or dark'}).press('Enter');
     assert.equal(await page.evaluate(() => getComputedStyle(document.documentElement).colorScheme), 'dark');

@@ -16,6 +16,8 @@
 #include "terrane/v1/access.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/diagnostics.pb.h"
+#include "terrane/v1/jobs.pb.h"
+#include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
 #include "terrane/v1/workload.pb.h"
 
@@ -41,7 +43,9 @@ std::unique_ptr<Message> NewRequest(std::string_view name) {
                   v1::ListMigrationsRequest, v1::ShowMigrationRequest, v1::MoveChunkRequest, v1::AbortMigrationRequest,
                   v1::ListOperationsRequest, v1::CancelOperationRequest, v1::FindRequest, v1::ExplainRequest,
                   v1::GetLoadRequest, v1::ListQueriesRequest, v1::GetPlanRequest, v1::ExplainChunkRequest,
-                  v1::ListHistoryRequest>(name);
+                  v1::ListHistoryRequest, v1::ListJobsRequest, v1::SteerJobRequest, v1::PauseMigrationRequest,
+                  v1::DecideMigrationRequest, v1::DrainShardsRequest, v1::SteerReshardingRequest, v1::DropIndexRequest,
+                  v1::ListNodeHistoryRequest>(name);
 }
 
 absl::Status PassGuard(access::Guard& guard, const frames::Arrival& arrival, frames::Call* call) {

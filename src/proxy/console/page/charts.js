@@ -1,4 +1,4 @@
-// The charts of the cluster's requests. Shaded stripes are moves.
+// The charts of the cluster's requests. Marks at the top are moves.
 import {byId, count, duration, element, plural, show} from './elements.js';
 
 const WIDTH = 1000;
@@ -10,7 +10,7 @@ function drawn(tag, attributes, ...children) {
   return made;
 }
 
-const clock = (ms) => new Date(ms).toLocaleTimeString('en-GB', {hour: '2-digit', minute: '2-digit'});
+const clock = (ms) => `${new Date(ms).toISOString().slice(11, 16)} UTC`;
 
 // A step without requests has no sample.
 function stepsOf(load, from) {
@@ -31,11 +31,11 @@ function chart({steps, moves, from, until}, names, format, unit) {
   const peak = Math.max(0, ...steps.flatMap((step) => names.map((name) => step[name])));
   const stripes = moves.map((move) => {
     const left = Math.min(x(Number(move.createdMs)), WIDTH - 4);
-    return drawn('rect', {x: left, width: Math.max(4, x(Number(move.finishedMs) || until) - left), y: 0, height: 100},
+    return drawn('rect', {x: left, width: Math.max(4, x(Number(move.finishedMs) || until) - left), y: 0, height: 6},
       drawn('title', {}, `move ${move.id} to ${move.target}`));
   });
   const lines = names.map((name, i) => drawn('polyline', {class: `series-${i}`,
-    points: steps.map((step) => `${x(step.ms).toFixed(1)},${(98 - 94 * step[name] / (peak || 1)).toFixed(1)}`).join(' ')}));
+    points: steps.map((step) => `${x(step.ms).toFixed(1)},${(98 - 88 * step[name] / (peak || 1)).toFixed(1)}`).join(' ')}));
   const caption = names.flatMap((name, i) => [i > 0 ? ', ' : '',
     element('strong', {class: `series-${i}`}, format(steps.at(-1)?.[name] ?? 0)), ` ${name}`]);
   return element('figure', {}, element('figcaption', {}, caption, unit),
@@ -51,5 +51,5 @@ export function showLoad(load, migrations) {
   const few = (rate) => (rate > 0 && rate < 10 ? rate.toFixed(1) : count(rate));
   show(byId('charts'), chart(data, ['reads', 'writes'], few, ' per second'), chart(data, ['p99', 'median'], duration, ''),
     chart(data, ['errors', 'refused'], few, ' per second'),
-    element('p', {class: 'hint wide'}, moves.length === 0 ? 'No chunk has moved in this time.' : `Shaded: ${plural(moves.length, 'move')}.`));
+    element('p', {class: 'hint wide'}, moves.length === 0 ? 'No chunk has moved in this time.' : `Marked at the top: ${plural(moves.length, 'move')}.`));
 }

@@ -72,4 +72,5 @@ export function duration(ms) {
   return `${Number(ms.toPrecision(ms < 100 ? 2 : 3))} ms`;
 }
 
-export const moment = (ms) => new Date(Number(ms)).toLocaleString('sv');
+// As `terrane restore --to` reads it.
+export const moment = (ms) => new Date(Number(ms)).toISOString();

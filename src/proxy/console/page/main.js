@@ -4,9 +4,12 @@ import {call, hasToken, logIn, logOut} from './api.js';
 import {showLoad} from './charts.js';
 import './documents.js';
 import {byId, show, stored} from './elements.js';
-import {showBackup, showHealth, showNodes} from './health.js';
+import {showBackups, showHealth} from './health.js';
+import {showJobs} from './jobs.js';
 import {askForCollections, hasEnded, onOtherCollections, showCollections, showMoves, showOperations} from './lists.js';
 import {showMap} from './map.js';
+import {showNodeHistory, showNodes} from './nodes.js';
+import {currentPage, showPage} from './pages.js';
 import {showReplicas} from './replicas.js';
 
 const SHOWN_MOVES = 12;
@@ -14,6 +17,7 @@ const SHOWN_QUERIES = 8;
 const BETWEEN_SLOW_PARTS_MS = 5000;
 const PATIENCE_MS = 1500;  // longer than an election
 let timer;
+let seesCluster = false;
 let refreshing = false;
 let wantedAgain = false;
 let slowPartsAt = -Infinity;
@@ -25,6 +29,9 @@ function setTheme(theme) {
 function setVisible(selector, visible) {
   for (const part of document.querySelectorAll(selector)) part.hidden = !visible;
 }
+
+// Without the ways back of reversible moves, which the moves themselves show.
+const askForMoves = async () => (await call('ListMigrations')).migrations.filter((move) => Number(move.reverses) === 0);
 
 // The running moves first, with their progress; then the newest ones.
 function recentMoves(migrations) {
@@ -44,36 +51,60 @@ async function askForQueries(me, collections) {
   }
 }
 
-async function refreshCluster(me, collections, withSlowParts) {
-  const among = me.actions.includes('collStats') || me.actions.includes('moveChunk') ? collections.map((info) => info.collection.name) : [];
-  const [status, {chunks}, {migrations}] = await Promise.all(
-    [call('Status'), among.length === 0 ? {chunks: []} : call('ListChunks', {among}), call('ListMigrations')]);
-  const mayMove = me.actions.includes('moveChunk');
-  showHealth(status);
-  showBackup(status);
-  showNodes(status);
-  showReplicas(status);
-  showMap(status.shards, chunks, mayMove);
-  showMoves(await recentMoves(migrations), mayMove);
-  if (!withSlowParts) return;
-  showLoad(await call('GetLoad'), migrations);
-  showPlan(...await Promise.all([call('GetPlan'), call('ListHistory')]));
+async function refreshCollections() {
+  const list = await askForCollections();
+  showCollections(list);
+  return list.collections;
 }
+
+// Each page asks only for what it shows. `status` is missing for a user who may not see the cluster.
+const PAGES = {
+  async health({status, withSlowParts}) {
+    showBackups(status);
+    if (!withSlowParts) return;
+    showLoad(...await Promise.all([call('GetLoad'), askForMoves()]));
+  },
+  async nodes({status, withSlowParts}) {
+    showNodes(status);
+    showReplicas(status);
+    if (withSlowParts) showNodeHistory(status.nodes.length === 0 ? [] : (await call('ListNodeHistory')).events);
+  },
+  async map({me, status}) {
+    const collections = await refreshCollections();
+    const mayMove = me.actions.includes('moveChunk');
+    const among = me.actions.includes('collStats') || mayMove ? collections.map((info) => info.collection.name) : [];
+    showMap(status.shards, among.length === 0 ? [] : (await call('ListChunks', {among})).chunks, mayMove);
+  },
+  async jobs({me}) {
+    const [{jobs}, migrations] = await Promise.all([call('ListJobs', {withEnded: true}), askForMoves()]);
+    const mayMove = me.actions.includes('moveChunk');
+    showJobs(jobs, mayMove);
+    showMoves(await recentMoves(migrations), mayMove);
+  },
+  async balancer({withSlowParts}) {
+    if (withSlowParts) showPlan(...await Promise.all([call('GetPlan'), call('ListHistory')]));
+  },
+  async queries({me, withSlowParts}) {
+    showOperations((await call('ListOperations')).operations);
+    if (withSlowParts) showQueries(await askForQueries(me, await refreshCollections()));
+  },
+  query: refreshCollections,
+};
 
 async function refreshAll() {
   const me = await call('WhoAmI');
-  const seesCluster = me.actions.includes('serverStatus') || me.actions.includes('listShards');
+  seesCluster = me.actions.includes('serverStatus') || me.actions.includes('listShards');
   const withSlowParts = performance.now() - slowPartsAt >= BETWEEN_SLOW_PARTS_MS;
   if (withSlowParts) slowPartsAt = performance.now();
+  const page = currentPage(seesCluster);
   show(byId('user'), me.database ? `${me.name}@${me.database}` : me.name);
   byId('logout').hidden = !hasToken();
   setVisible('.with-login', true);
   setVisible('.of-cluster', seesCluster);
-  showOperations((await call('ListOperations')).operations);
-  const list = await askForCollections();
-  showCollections(list);
-  if (seesCluster) await refreshCluster(me, list.collections, withSlowParts);
-  if (withSlowParts) showQueries(await askForQueries(me, list.collections));
+  showPage(page);
+  const status = seesCluster ? await call('Status') : undefined;
+  if (status) showHealth(status);
+  await PAGES[page]({me, status, withSlowParts});
 }
 
 const isPartial = () => document.body.classList.contains('partial');
@@ -133,13 +164,20 @@ async function refresh() {
   timer = setTimeout(refresh, wantedAgain ? 0 : 1000);
 }
 
-onOtherCollections(refresh);
-for (const choice of [byId('span'), byId('order')]) {
-  choice.addEventListener('change', () => {
-    slowPartsAt = -Infinity;
-    refresh();
-  });
+function refreshWithSlowParts() {
+  slowPartsAt = -Infinity;
+  refresh();
 }
+
+onOtherCollections(refresh);
+for (const choice of [byId('span'), byId('order')]) choice.addEventListener('change', refreshWithSlowParts);
+
+addEventListener('hashchange', () => {
+  const page = currentPage(seesCluster);
+  showPage(page);
+  byId(page).focus({preventScroll: true});
+  refreshWithSlowParts();
+});
 
 byId('login').addEventListener('submit', async (event) => {
   event.preventDefault();

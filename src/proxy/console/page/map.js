@@ -3,8 +3,10 @@ import {call, textOf} from './api.js';
 import {byId, bytes, coloured, count, duration, element, plural, show, stored} from './elements.js';
 
 const MOST_CHUNKS = 400;  // of one shard
+const SHARDS_ON_A_PAGE = 12;
 
 let known = {shards: [], chunks: [], mayMove: false};
+let skipped = 0;  // shards on earlier pages
 let chosen = null;  // the key of a chunk
 
 const keyOf = (info) => `${info.chunk.collectionId}/${info.chunk.range.min}`;
@@ -43,8 +45,25 @@ function shardCard(shard) {
     all.length > chunks.length ? element('p', {class: 'hint'}, `and ${count(all.length - chunks.length)} more`) : '');
 }
 
+function shardsOfPage() {
+  const found = known.shards.filter((shard) => shard.name.includes(byId('shard-search').value.trim()))
+    .sort((a, b) => a.name.localeCompare(b.name, 'en', {numeric: true}));
+  if (skipped >= found.length) skipped = 0;
+  const shown = found.slice(skipped, skipped + SHARDS_ON_A_PAGE);
+  byId('shard-pages').hidden = known.shards.length <= SHARDS_ON_A_PAGE && found.length === known.shards.length;
+  show(byId('shard-page'), shown.length === 0 ? 'none' : `shards ${skipped + 1} to ${skipped + shown.length} of ${count(found.length)}`);
+  byId('earlier-shards').disabled = skipped === 0;
+  byId('later-shards').disabled = skipped + SHARDS_ON_A_PAGE >= found.length;
+  return shown;
+}
+
+function turnTo(first) {
+  skipped = Math.max(0, first);
+  draw();
+}
+
 function draw() {
-  show(byId('shards'), known.shards.map(shardCard));
+  show(byId('shards'), shardsOfPage().map(shardCard));
   const info = known.chunks.find((other) => keyOf(other) === chosen);
   byId('chunk').hidden = !info;
   if (!info) return;
@@ -77,6 +96,10 @@ async function explainChosen() {
     .catch((error) => ({sentences: [error.message]}));
   if (keyOf(info) === chosen) show(byId('chunk-reasons'), sentences.map((sentence) => element('span', {class: 'advice'}, stored(sentence))));
 }
+
+byId('shard-search').addEventListener('input', () => turnTo(0));
+byId('earlier-shards').addEventListener('click', () => turnTo(skipped - SHARDS_ON_A_PAGE));
+byId('later-shards').addEventListener('click', () => turnTo(skipped + SHARDS_ON_A_PAGE));
 
 byId('shards').addEventListener('click', ({target}) => {
   if (!target.dataset.chunk) return;
