@@ -104,3 +104,11 @@ def refuses_a_metadata_survivor_that_missed_an_index(site: Site) -> None:
     await_no_leader(cluster, "metadata", "recover")
     site.refused("may have missed", "metadata", "recover", "--from", "3", "--yes", "--dir", "cluster")
     assert "it knows later indexes of collection shop.orders" in cluster.log("m3")
+
+
+def exports_without_the_metadata_service(site: Site) -> None:
+    cluster = Cluster(site, secured=False)
+    cluster.run("collection", "create", "shop.orders")
+    cluster.fill("shop.orders", 300)
+    cluster.run("cluster", "kill", "m1")
+    assert cluster.ask("export", "shop.orders", "rescued.json", "--deadline", "3s")["documents"] == 300

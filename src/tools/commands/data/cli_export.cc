@@ -84,7 +84,8 @@ absl::Status WriteAll(Cli& cli, const ExportArguments& arguments, client::Cursor
     ++*documents;
     *bytes += static_cast<int64_t>(document->size());
     const double fraction = total > 0 ? std::min(1.0, static_cast<double>(*documents) / static_cast<double>(total)) : 0;
-    if (*documents % 256 == 0) {
+    if (*documents % 256 == 0 && total == 0) line.Update(StrCat(arguments.collection, "  ", Count(*documents)));
+    if (*documents % 256 == 0 && total > 0) {
       line.Update(StrCat(arguments.collection, "  ", ProgressBar(fraction, 22),
                          absl::StrFormat("  %2.0f %%   ", 100 * fraction), Count(*documents), " of ~", Count(total)));
     }
@@ -101,6 +102,14 @@ std::string TargetOf(const std::string& file) {
   return error ? file : target.string();
 }
 
+// 0: unknown. A running proxy still reaches the shards when the metadata service is lost, and then an export matters most.
+absl::StatusOr<int64_t> ExpectedDocuments(Cli& cli, client::Client& client, const std::string& collection) {
+  const absl::StatusOr<v1::CollectionInfo> info = FindCollection(cli, client, collection);
+  if (info.ok()) return info->documents();
+  if (absl::IsUnavailable(info.status()) || absl::IsDeadlineExceeded(info.status())) return 0;
+  return info.status();
+}
+
 absl::StatusOr<int> RunExport(Cli& cli, const ExportArguments& arguments) {
   TERRANE_RETURN_IF_ERROR(CheckName(arguments));
   TERRANE_ASSIGN_OR_RETURN(formats::OutputOptions output, OptionsOf(arguments));
@@ -109,7 +118,7 @@ absl::StatusOr<int> RunExport(Cli& cli, const ExportArguments& arguments) {
   find.idle_deadline = cli.Deadline();
   TERRANE_ASSIGN_OR_RETURN(find.filter, ParseQuery(arguments.filter));
   TERRANE_ASSIGN_OR_RETURN(std::unique_ptr<client::Client> client, cli.Connect());
-  TERRANE_ASSIGN_OR_RETURN(const v1::CollectionInfo info, FindCollection(cli, *client, arguments.collection));
+  TERRANE_ASSIGN_OR_RETURN(const int64_t total, ExpectedDocuments(cli, *client, arguments.collection));
 
   std::error_code error;
   // The file gets its name when it is complete. A pipe or a device is written directly.
@@ -131,8 +140,8 @@ absl::StatusOr<int> RunExport(Cli& cli, const ExportArguments& arguments) {
   const std::unique_ptr<client::Cursor> cursor = client->Find(arguments.collection, std::move(find));
   if (standard_output) cli.BeginData();
   std::ostream& out = standard_output ? static_cast<std::ostream&>(cli.out) : file;
-  absl::Status status = WriteAll(cli, arguments, *cursor, *formats::WriteDocuments(out, output), info.documents(), out,
-                                 &documents, &bytes);
+  absl::Status status =
+      WriteAll(cli, arguments, *cursor, *formats::WriteDocuments(out, output), total, out, &documents, &bytes);
   if (!standard_output) {
     file.close();
     if (status.ok() && !file) {
