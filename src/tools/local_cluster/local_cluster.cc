@@ -401,7 +401,16 @@ absl::Status LocalCluster::StartAll() {
   if (status.ok()) status = AwaitHealthy(launched);
   if (status.ok()) status = AwaitServing(*file);
   if (status.ok()) return status;
+  // A shard that was removed through a proxy's address is still in the file.
+  const auto removed_shard = std::ranges::find_if(launched, [this](const ClusterProcess& process) {
+    return !process.shard.empty() && State(process.process) == ProcessState::kStopped &&
+           LastLine(DirectoryOf(process) / "stdout").contains("was removed from the cluster");
+  });
   End(launched);
+  if (removed_shard != launched.end()) {
+    TERRANE_RETURN_IF_ERROR(ForgetShard(removed_shard->shard));
+    return StartAll();
+  }
   const absl::Status removed = RemoveIdleNetwork();
   if (is_new && !absl::IsCancelled(status)) {
     const absl::StatusOr<DirectoryLock> again = DirectoryLock::Take(options_.directory);
