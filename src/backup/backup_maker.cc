@@ -135,6 +135,7 @@ absl::StatusOr<std::vector<v1::ArchivedBase>> BackupMaker::Prune(std::chrono::mi
 absl::Status BackupMaker::NoteArchive() {
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, archive_->Load());
   const v1::ArchiveRecord::Content content = ContentOf(archive, wishes_.keep);
+  gap_ = LastGapOf(archive);
   if (!has_jobs_) return NoteMoments(client_, wishes_.place, content.from_ms(), content.until_ms(), call_);
   v1::ArchiveNote note;
   note.set_place(wishes_.place);

@@ -51,6 +51,8 @@ class BackupMaker {
   bool has_jobs() const { return has_jobs_; }
   // As in the archive's manifest. 0: there is none.
   uint64_t writer() const { return archive_ ? archive_->number() : 0; }
+  // As of the last Make; see LastGapOf.
+  const std::string& gap() const { return gap_; }
   // For the next Make.
   void WishNewBase() { wishes_.new_base = true; }
   // The cluster expects no further backup.
@@ -90,6 +92,7 @@ class BackupMaker {
   std::optional<ArchiveWriter> archive_;
   std::optional<ShardJobs> jobs_;                       // with archive_
   std::chrono::steady_clock::time_point next_removal_;  // of files that the store has refused to remove
+  std::string gap_;
   bool has_jobs_ = false;
   bool has_checked_files_ = false;
   bool extends_previous_ = true;  // while a base is copied, so that the two leave no gap

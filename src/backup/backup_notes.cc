@@ -1,5 +1,6 @@
 #include "backup/backup_notes.h"
 
+#include "backup/backup_archive.h"
 #include "backup/backup_prune.h"
 
 namespace terrane::tools {
@@ -19,6 +20,15 @@ v1::ArchiveRecord::Content ContentOf(const v1::BackupArchive& archive, std::opti
   for (int i = last - 1; i >= outdated && archive.bases(i).until_ms() + 1 >= content.from_ms(); --i)
     content.set_from_ms(archive.bases(i).from_ms());
   return content;
+}
+
+std::string LastGapOf(const v1::BackupArchive& archive) {
+  for (int i = archive.bases_size() - 1; i > 0; --i) {
+    const int64_t before_ms = archive.bases(i - 1).until_ms();
+    if (archive.bases(i).from_ms() > before_ms + 1)
+      return StrCat("from ", MomentText(before_ms), " to ", MomentText(archive.bases(i).from_ms()));
+  }
+  return "";
 }
 
 absl::Status SendNote(client::Client& client, const v1::ArchiveNote& note, const client::CallOptions& call) {

@@ -14,6 +14,9 @@ namespace terrane::tools {
 // Without the bases that `keep` is about to remove. Empty: no base is finished. Pure.
 v1::ArchiveRecord::Content ContentOf(const v1::BackupArchive& archive, std::optional<std::chrono::milliseconds> keep);
 
+// "from TIME to TIME": the last time between two finished bases that neither covers. Empty: there is none. Pure.
+std::string LastGapOf(const v1::BackupArchive& archive);
+
 // Needs feature level 21.
 absl::Status SendNote(client::Client& client, const v1::ArchiveNote& note, const client::CallOptions& call);
 // What a cluster of any level takes.

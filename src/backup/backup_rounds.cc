@@ -26,6 +26,7 @@ absl::StatusOr<MadeBackup> BackupRounds::Make(BackupMaker& maker) {
   absl::StatusOr<MadeBackup> made = maker.Make();
   const MutexLock lock(mutex_);
   work_.clear_progress();
+  work_.set_gap(maker.gap());
   work_.set_failure(made.ok() ? "" : TextForLease(MessageOf(made.status())));
   if (made.ok() && made->base) {
     until_ms_ = made->base->until_ms();

@@ -14,7 +14,9 @@ ScheduledBackups::ScheduledBackups(Options options) : options_(std::move(options
   loop_.Start([this] {
     for (bool has_failed = false; loop_.Pause(kBetweenBackupLeases);) {
       if (runs_.empty() && !options_.has_schedule()) continue;
-      const absl::Status status = RenewLeases();
+      absl::Status status = RenewLeases();
+      // A command that pauses the job waits until the cluster hears that a run has ended.
+      if (std::exchange(has_ended_run_, false)) status = RenewLeases();
       if (!std::exchange(has_failed, !status.ok()) && has_failed && !absl::IsCancelled(status))
         LogWarn("backup", "cannot ask for the lease of a backup; trying again", {{"status", status}});
     }
@@ -49,10 +51,10 @@ absl::Status ScheduledBackups::RenewLeases() {
   v1::LeaseBackupResponse response;
   TERRANE_RETURN_IF_ERROR(client_->Administer(
       Report(), &response, {.deadline = 2 * kBetweenBackupLeases, .cancelled = [this] { return loop_.stopping(); }}));
-  std::erase_if(runs_, [&response](const auto& entry) {
-    return std::ranges::none_of(response.leases(),
-                                [&](const auto& lease) { return entry.second->Runs(lease.archive()); });
-  });
+  has_ended_run_ = 0 < std::erase_if(runs_, [&response](const auto& entry) {
+                     return std::ranges::none_of(
+                         response.leases(), [&](const auto& lease) { return entry.second->Runs(lease.archive()); });
+                   });
   for (const v1::LeaseBackupResponse::Lease& lease : response.leases()) {
     std::unique_ptr<ScheduledRun>& run = runs_[lease.archive().place()];
     if (run == nullptr) run = std::make_unique<ScheduledRun>(client_.get(), lease.archive(), options_.key_file);

@@ -40,9 +40,10 @@ class ScheduledBackups {
   const Options options_;
   const uint64_t id_;
   std::string name_;
+  bool has_ended_run_ = false;
   std::unique_ptr<client::Client> client_;
   std::map<std::string, std::unique_ptr<ScheduledRun>> runs_;  // by place
-  LoopThread loop_;                                            // only it uses the three above
+  LoopThread loop_;                                            // only it uses the four above
 };
 
 }  // namespace terrane::tools

@@ -1,4 +1,4 @@
-#include "metadata/jobs/backup_leases.h"
+#include "metadata/backup_leases.h"
 
 #include <algorithm>
 #include <utility>
@@ -12,9 +12,13 @@ v1::LeaseBackupResponse BackupLeases::Renew(const Archives& archives, const v1::
   const MutexLock lock(mutex_);
   if (now >= hears_until_) grants_from_ = now + kBetweenBackupLeases * 3 / 2;
   hears_until_ = now + kBackupLease;
-  std::erase_if(leases_, [&archives](const auto& entry) {
+  for (auto& [place, lease] : leases_) {
+    if (lease.holder == request.runner_id() && !std::ranges::contains(request.work(), place, &Work::place))
+      lease.until = std::min(lease.until, now);
+  }
+  std::erase_if(leases_, [&](const auto& entry) {
     const auto archive = archives.find(entry.first);
-    return archive == archives.end() || !IsContinuous(archive->second);
+    return now >= entry.second.until && (archive == archives.end() || !IsContinuous(archive->second));
   });
   v1::LeaseBackupResponse response;
   for (const auto& [place, archive] : archives) {
@@ -35,17 +39,18 @@ bool BackupLeases::Grant(const v1::ArchiveRecord& archive, const v1::LeaseBackup
   const uint64_t runner = request.runner_id();
   // A command needs no permission. It has the archive as soon as it has written the manifest.
   if (request.is_proxy() && now < lease->until && lease->holder != runner) return false;
-  const auto found = std::ranges::find(request.work(), archive.place(), &v1::LeaseBackupRequest::Work::place);
+  const auto found = std::ranges::find(request.work(), archive.place(), &Work::place);
   const bool is_running = found != request.work().end();
   const bool must_wait = now < grants_from_ || (lease->quitter == runner && now < lease->quitter_waits_until);
   if (!is_running && (!request.is_proxy() || must_wait)) return false;
   if (std::exchange(lease->must_restart, false) && is_running) return false;
-  const v1::LeaseBackupRequest::Work& work = is_running ? *found : v1::LeaseBackupRequest::Work::default_instance();
+  const Work& work = is_running ? *found : Work::default_instance();
   lease->holder = runner;
   lease->until = work.gives_up() ? now : now + kBackupLease;
   lease->condition.runner = request.runner();
   lease->condition.writer = work.writer();
   lease->condition.progress = work.progress();
+  lease->condition.gap = work.gap();
   if (!work.failure().empty()) {
     lease->condition.failure = StrCat(request.runner(), ": ", work.failure());
     lease->failed_at_ms = archive.archived_ms();
@@ -70,9 +75,15 @@ BackupLeases::Condition BackupLeases::ConditionOf(const v1::ArchiveRecord& archi
   const auto found = leases_.find(archive.place());
   if (found == leases_.end()) return {};
   const Lease& lease = found->second;
-  Condition condition = now < lease.until && !archive.paused() ? lease.condition : Condition();
+  Condition condition = now < lease.until && !archive.paused() && IsContinuous(archive) ? lease.condition : Condition();
   condition.failure = lease.failed_at_ms == archive.archived_ms() ? lease.condition.failure : "";
   return condition;
+}
+
+bool BackupLeases::IsHeld(const std::string& place, MonotonicTime now) const {
+  const MutexLock lock(mutex_);
+  const auto found = leases_.find(place);
+  return found != leases_.end() && now < found->second.until;
 }
 
 void BackupLeases::Restart(const std::string& place) {

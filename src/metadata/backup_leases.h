@@ -23,6 +23,7 @@ class BackupLeases {
     std::string runner;   // empty: nobody has the lease
     uint64_t writer = 0;  // 0: the runner has not begun to write
     std::string progress;
+    std::string gap;
     std::string failure;  // the archive has not advanced since
   };
 
@@ -30,10 +31,13 @@ class BackupLeases {
   // The runner hears of the wish for as long as somebody repeats it.
   void Ask(const v1::AskForBackupRequest& request, MonotonicTime now);
   Condition ConditionOf(const v1::ArchiveRecord& archive, MonotonicTime now) const;
+  // Also after a pause or an end, until the holder has left the archive.
+  bool IsHeld(const std::string& place, MonotonicTime now) const;
   // The schedule has changed. So the holder must begin again, and what it has reported says nothing.
   void Restart(const std::string& place);
 
  private:
+  using Work = v1::LeaseBackupRequest::Work;
   struct Lease {
     Condition condition;
     uint64_t holder = 0;

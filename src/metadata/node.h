@@ -13,6 +13,7 @@
 #include "common/base/clock.h"
 #include "common/base/random.h"
 #include "common/limits/feature_level.h"
+#include "metadata/backup_leases.h"
 #include "metadata/catalog/entry_passes.h"
 #include "metadata/clock_judge.h"
 #include "metadata/nodes/node_registry.h"
@@ -74,6 +75,8 @@ class Node : public migration::MetadataGateway {
   ClockJudge& clock_judge() { return clock_judge_; }
   EntryPasses& entry_passes() { return entry_passes_; }
   StreamReaders& stream_readers() { return stream_readers_; }
+  BackupLeases& backup_leases() { return backup_leases_; }
+  const BackupLeases& backup_leases() const { return backup_leases_; }
   migration::ShardGateway& shards() { return *shards_; }
   replication::ReplicatedLog& log() const {
     log_.wait(nullptr);
@@ -132,6 +135,7 @@ class Node : public migration::MetadataGateway {
   CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};
   ClockJudge clock_judge_{this};
   StreamReaders stream_readers_;
+  BackupLeases backup_leases_;
   EntryPasses entry_passes_{std::hash<std::string>()(NewUniqueBytes())};
   mutable std::mutex address_mutex_;
   std::string address_;  // empty: use the address in the list of members

@@ -2,8 +2,8 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "metadata/backup_leases.h"
 #include "metadata/health/last_backup.h"
-#include "metadata/jobs/backup_leases.h"
 #include "state_fixture.h"
 
 namespace terrane::metadata {

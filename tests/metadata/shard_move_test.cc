@@ -129,7 +129,7 @@ TEST_F(ShardMoveTest, PausesItselfWhenAProofFails) {
   fails.mutable_end_attempt()->set_why(std::string(migration::kCopiesDiffer));
   Do(fails);
   DoCommands();
-  EXPECT_THAT(TheJob().reason(), testing::HasSubstr("has failed its proof"));
+  EXPECT_THAT(TheJob().reason(), ::testing::HasSubstr("has failed its proof"));
   EXPECT_TRUE(IsPaused(TheJob()) && Record(id_ + 2).paused() && Commands().empty());
   Steer(v1::RESUME_JOB);
   Random random(1);

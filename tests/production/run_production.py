@@ -262,6 +262,8 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "JobsOfAllKindsPauseResumeAndCancel": jobs.all_kinds_pause_resume_and_cancel,
     "ScheduledBackupOutlastsKillsAndItsStore": scheduled_backups.outlasts_kills_and_its_store,
     "ScheduledBackupIsSteeredAndAsked": scheduled_backups.is_steered_and_asked,
+    "RemovalOfAShardMakesNoSilentGap": scheduled_backups.removal_of_a_shard_makes_no_silent_gap,
+    "ExportWorksWithoutTheMetadataService": recovery.exports_without_the_metadata_service,
     "BackupThatFollowsIsAJob": scheduled_backups.command_that_follows_is_a_job,
     "MetricsCountAnOutage": alarms.metrics_count_an_outage,
     "LostRegionIsOneProblem": alarms.lost_region_is_one_problem,

@@ -110,14 +110,46 @@ def is_steered_and_asked(site: Site) -> None:
     wait_until(lambda: "is damaged" in warnings_of(cluster), "status warns")
     assert damaged.name in job_of(cluster)["reason"]
     wait_until(lambda: job_of(cluster)["archive"]["content"]["base"] == 3, "a sound base follows")
-    cluster.run("backup", "schedule", "saved", "--keep", "1s", "--every", "200ms", "--verify-every", "300ms")
+    options = job_of(cluster)["archive"]["schedule"]
+    site.refused("keeps its earlier options", *schedule, "saved", "--encrypt")
+    assert job_of(cluster)["archive"]["schedule"] == options
+    cluster.run("backup", "schedule", "saved", "--keep", "1s", "--every", "200ms")
     wait_until(lambda: not damaged.exists() and not warnings_of(cluster), "the damaged base is pruned")
 
     assert cluster.ask("job", "pause", "backup:1")["state"] == "PAUSED"
-    wait_until(lambda: site.attempt("backup", "prune", "saved", "--keep", "0").returncode == 0, "the proxy has left the archive")
+    site.run("backup", "prune", "saved", "--keep", "0")
     cluster.run("job", "resume", "backup:1")
     await_round(cluster)
     assert cluster.ask("job", "cancel", "backup:1")["state"] == "UNDONE" and not cluster.ask("job", "list")["jobs"]
+
+
+def removal_of_a_shard_makes_no_silent_gap(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "3", secured=False)
+    cluster.run("balancer", "off")
+    cluster.run("collection", "create", "shop.orders", "--chunks", "3")
+    cluster.run("backup", "schedule", "saved", "--keep", "2h", "--every", "1h", "--wait")
+    cluster.run("job", "pause", "backup:1")
+    cluster.fill("shop.orders", 100)
+    assert cluster.ask("shard", "move", "s3", "--to", "s1", "--reversible", "0s", "--wait")["state"] == "DONE"
+    site.refused("would get a gap", "shard", "remove", "s3", "--dir", "cluster")
+    cluster.run("job", "resume", "backup:1")
+    await_round(cluster)
+    cluster.run("shard", "remove", "s3")
+
+    # The removal asks for the round, which would otherwise come in an hour.
+    cluster.run("shard", "add")
+    cluster.run("shard", "move", "s2", "--to", "s4", "--reversible", "0s", "--wait")
+    site.run("shard", "remove", "s2", "--proxy", cluster.proxy)
+    cluster.run("backup", "create", "saved")
+    assert len(cluster.ask("backup", "list", "saved")["bases"]) == 1 and not warnings_of(cluster)
+    cluster.run("cluster", "stop")
+    cluster.run("cluster", "start")
+
+    cluster.run("job", "pause", "backup:1")
+    cluster.run("cluster", "kill", "s4-a")
+    wait_until(lambda: site.attempt("shard", "remove", "s4", "--dead", "--lose-chunks", "1", "--dir", "cluster").returncode == 0, "s4 is gone")
+    cluster.run("job", "resume", "backup:1")
+    wait_until(lambda: "has a gap from" in warnings_of(cluster), "status tells of the gap")
 
 
 def command_that_follows_is_a_job(site: Site) -> None:

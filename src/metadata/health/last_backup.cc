@@ -22,16 +22,6 @@ v1::LastBackup BackupOf(const v1::ArchiveRecord& archive, int64_t reached_ms, Wa
   return backup;
 }
 
-v1::LastBackup ContinuousBackupOf(const v1::ArchiveRecord& archive, WallTime now) {
-  constexpr int kMissedRounds = 3;
-  constexpr int64_t kForTakeoverMs = 30'000;  // also covers an election, and the slower rounds beside a base
-  v1::LastBackup backup = BackupOf(archive, archive.archived_ms(), now);
-  backup.set_job(JobIdOf(archive));
-  backup.set_is_overdue(backup.age_ms() > kMissedRounds * archive.every_ms() + kForTakeoverMs);
-  backup.set_is_damaged(!archive.damage().empty());
-  return backup;
-}
-
 std::string AgeOfBackup(const v1::LastBackup& backup) {
   return FormatMillis(static_cast<double>(backup.age_ms()));
 }
@@ -93,6 +83,16 @@ std::optional<v1::LastBackup> LastBackupOf(const State& state, WallTime now) {
   archive.mutable_content()->set_from_ms(from_ms);
   archive.mutable_content()->set_until_ms(until_ms);
   return BackupOf(archive, until_ms, now);
+}
+
+v1::LastBackup ContinuousBackupOf(const v1::ArchiveRecord& archive, WallTime now) {
+  constexpr int kMissedRounds = 3;
+  constexpr int64_t kForTakeoverMs = 30'000;  // also covers an election, and the slower rounds beside a base
+  v1::LastBackup backup = BackupOf(archive, archive.archived_ms(), now);
+  backup.set_job(JobIdOf(archive));
+  backup.set_is_overdue(backup.age_ms() > kMissedRounds * archive.every_ms() + kForTakeoverMs);
+  backup.set_is_damaged(!archive.damage().empty());
+  return backup;
 }
 
 std::vector<v1::LastBackup> ContinuousBackupsOf(const State& state, WallTime now) {

@@ -24,7 +24,8 @@ inline constexpr std::chrono::seconds kUsualBackupWarning = std::chrono::hours(2
 absl::Status CheckBackupPlace(const std::string& place, std::string_view field);
 absl::StatusOr<v1::MetadataCommand> CommandToNote(const v1::NoteBackupRequest& request, uint32_t feature_level);
 std::optional<v1::LastBackup> LastBackupOf(const State& state, WallTime now);
-// The age of each one counts from the last change that it has archived.
+// The age counts from the last change that it has archived.
+v1::LastBackup ContinuousBackupOf(const v1::ArchiveRecord& archive, WallTime now);
 std::vector<v1::LastBackup> ContinuousBackupsOf(const State& state, WallTime now);
 std::vector<std::string> WarningsAboutBackups(const State& state, WallTime now);
 

@@ -115,6 +115,10 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
       *response.mutable_last_backup() = *backup;
     for (v1::LastBackup& backup : ContinuousBackupsOf(state, wall)) response.add_continuous_backups()->Swap(&backup);
     for (std::string& warning : WarningsAboutBackups(state, wall)) response.add_warnings(std::move(warning));
+    for (const auto& [place, archive] : state.archives()) {
+      if (const std::string gap = node.backup_leases().ConditionOf(archive, node.clock()->Now()).gap; !gap.empty())
+        response.add_warnings(StrCat("the backup in ", place, " has a gap ", gap));
+    }
     for (const State::CollectionEntry* unsettled : state.UnsettledCollections()) {
       const State::CollectionEntry& entry = *unsettled;
       if (IsBeingResharded(entry.record) && entry.record.resharding().stopped()) {

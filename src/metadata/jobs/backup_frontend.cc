@@ -1,5 +1,7 @@
 #include "metadata/jobs/backup_frontend.h"
 
+#include <thread>
+
 #include "common/base/random.h"
 #include "common/base/status.h"
 #include "common/base/time_text.h"
@@ -10,6 +12,8 @@
 
 namespace terrane::metadata {
 namespace {
+
+constexpr std::chrono::milliseconds kBetweenLooksAtALease(20);
 
 absl::Status CheckSchedule(const v1::ScheduleBackupRequest& request) {
   constexpr size_t kLargestSchedule = 8192;
@@ -34,11 +38,14 @@ std::string AgoText(int64_t wall_ms, WallTime now) {
   return FormatMillis(static_cast<double>(std::max<int64_t>(now.count() - wall_ms, 0))) + " ago";
 }
 
-std::string WhyBackupWaits(const v1::ArchiveRecord& archive, const BackupLeases::Condition& condition) {
+std::string WhyBackupWaits(const v1::ArchiveRecord& archive, const BackupLeases::Condition& condition, WallTime now) {
   if (!archive.paused() && !condition.failure.empty()) return condition.failure;
   if (!archive.paused() && condition.runner.empty())
     return archive.has_schedule() ? "no proxy runs it yet" : "its command does not answer";
-  return archive.damage().empty() ? "" : "the verification has found damage: " + archive.damage();
+  if (!archive.paused() && ContinuousBackupOf(archive, now).is_overdue())
+    return StrCat("the round of ", condition.runner, " takes long. Check the store and the shards");
+  if (!archive.damage().empty()) return "the verification has found damage: " + archive.damage();
+  return condition.gap.empty() ? "" : "it has a gap " + condition.gap;
 }
 
 }  // namespace
@@ -56,7 +63,7 @@ v1::JobInfo DescribeBackup(const v1::ArchiveRecord& archive, const BackupLeases:
   }
   if (condition.writer != 0) job.set_runner(condition.runner);
   job.set_is_failing(!archive.paused() && !condition.failure.empty());
-  job.set_reason(WhyBackupWaits(archive, condition));
+  job.set_reason(WhyBackupWaits(archive, condition, now));
   job.set_progress(condition.progress);
   if (archive.content().base() == 0) return job;
   job.set_done(1);
@@ -66,6 +73,8 @@ v1::JobInfo DescribeBackup(const v1::ArchiveRecord& archive, const BackupLeases:
                           condition.progress.empty() ? "" : "; ", condition.progress));
   return job;
 }
+
+BackupFrontend::BackupFrontend(Node* node) : node_(*node), leases_(node->backup_leases()) {}
 
 v1::ArchiveRecord BackupFrontend::RecordOf(const std::string& place) const {
   return node_.Read([&place](const State& state) {
@@ -93,8 +102,7 @@ absl::StatusOr<v1::ScheduleBackupResponse> BackupFrontend::Schedule(const v1::Sc
   TERRANE_RETURN_IF_ERROR(CheckSchedule(request));
   TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
   TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion03Level));
-  const v1::ArchiveRecord before = RecordOf(request.place());
-  TERRANE_RETURN_IF_ERROR(CheckNoCommandRuns(before));
+  TERRANE_RETURN_IF_ERROR(CheckNoCommandRuns(RecordOf(request.place())));
   v1::ArchiveChange change;
   change.mutable_schedule()->set_place(request.place());
   *change.mutable_schedule()->mutable_schedule() = request.schedule();
@@ -102,7 +110,6 @@ absl::StatusOr<v1::ScheduleBackupResponse> BackupFrontend::Schedule(const v1::Sc
   leases_.Restart(request.place());
   v1::ScheduleBackupResponse response;
   response.set_id(StrCat(kBackupJobPrefix, result.job()));
-  response.set_is_new(!before.has_schedule());
   return response;
 }
 
@@ -122,6 +129,10 @@ absl::StatusOr<v1::JobInfo> BackupFrontend::Steer(const v1::SteerJobRequest& req
     change.mutable_steer()->set_number(archive.number());
     change.mutable_steer()->set_wish(request.wish());
     TERRANE_RETURN_IF_ERROR(Commit(std::move(change), request.request_id(), deadline).status());
+    // The operator's next command may need the archive for itself.
+    while (request.wish() != v1::RESUME_JOB && leases_.IsHeld(archive.place(), node_.clock()->Now()) &&
+           node_.clock()->Now() + kBetweenBackupLeases < deadline && node_.CheckLeader().ok())
+      std::this_thread::sleep_for(kBetweenLooksAtALease);
     archive = RecordOf(archive.place());
   }
   v1::JobInfo job = DescribeBackup(archive, leases_.ConditionOf(archive, node_.clock()->Now()), node_.clock()->Wall());

@@ -2,7 +2,7 @@
 #pragma once
 
 #include "absl/status/statusor.h"
-#include "metadata/jobs/backup_leases.h"
+#include "metadata/backup_leases.h"
 
 namespace terrane::metadata {
 
@@ -14,7 +14,7 @@ v1::JobInfo DescribeBackup(const v1::ArchiveRecord& archive, const BackupLeases:
 // Thread-safe. Calls block, and fail unless the node leads.
 class BackupFrontend {
  public:
-  BackupFrontend(Node* node, BackupLeases* leases) : node_(*node), leases_(*leases) {}
+  explicit BackupFrontend(Node* node);
 
   absl::StatusOr<v1::ScheduleBackupResponse> Schedule(const v1::ScheduleBackupRequest& request, MonotonicTime deadline);
   absl::StatusOr<v1::JobInfo> Steer(const v1::SteerJobRequest& request, MonotonicTime deadline);

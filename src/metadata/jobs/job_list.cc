@@ -167,7 +167,7 @@ class JobLister {
   void AddBackup(const v1::ArchiveRecord& archive) {
     Info* const info = IsContinuous(archive) ? Add(JobIdOf(archive), Info::BACKUP, Info::RUNNING) : nullptr;
     if (info != nullptr)
-      *info = DescribeBackup(archive, sources_.leases.ConditionOf(archive, node_.clock()->Now()), now_);
+      *info = DescribeBackup(archive, node_.backup_leases().ConditionOf(archive, node_.clock()->Now()), now_);
   }
 
   // Those of jobs and of the balancer are in `terrane move list`.

@@ -11,7 +11,6 @@ class Coordinator;
 
 namespace terrane::metadata {
 
-class BackupLeases;
 class CollectionBackend;
 class Node;
 class Surveyor;
@@ -23,7 +22,6 @@ struct JobSources {
   const migration::Coordinator& coordinator;
   const CollectionBackend& backend;
   Surveyor& surveyor;
-  BackupLeases& leases;
 };
 
 // Blocks. Call it on the leader.

@@ -192,7 +192,7 @@ class JobsService final : public v1::Jobs::CallbackService {
   Node& node_;
   JobLoop& loop_;
   Executor* const executor_;
-  BackupFrontend backups_{&node_, &sources_.leases};
+  BackupFrontend backups_{&node_};
 };
 
 }  // namespace

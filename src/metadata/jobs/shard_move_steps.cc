@@ -30,7 +30,9 @@ class ShardMoveStepper {
   ShardMoveSteps Run() && {
     if (HasEnded(job_)) return {};
     if (state_.IsRemoved(job_.source())) {
-      Advance(v1::Job::FAILED, StrCat("shard ", job_.source(), " was removed"));
+      // That only closes the window if all chunks have moved.
+      const bool has_moved = job_.stage() == v1::Job::REVERSIBLE || job_.stage() == v1::Job::FINISHING;
+      Advance(has_moved ? v1::Job::DONE : v1::Job::FAILED, StrCat("shard ", job_.source(), " was removed"));
     } else if (job_.stage() == v1::Job::MOVING) {
       MoveAway();
     } else if (job_.stage() == v1::Job::ROLLING_BACK) {

@@ -125,19 +125,40 @@ absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& requ
       "stopped for good, then: terrane shard remove ", name, " --dead --lose-chunks ", chunks);
 }
 
+// Asks the backups that lack changes of the shard for a round, and returns one of them. Nobody waits for a dead command.
+std::optional<v1::ArchiveRecord> AskBackupsBehind(Node& node, const v1::Shard& shard) {
+  v1::AskForBackupRequest request;
+  request.set_wanted_ms(WallOfHybrid(shard.emptied_time()).count() + 1);
+  std::optional<v1::ArchiveRecord> behind;
+  for (const auto& [place, archive] : node.Read([](const State& state) { return state.archives(); })) {
+    const bool goes_on = archive.has_schedule() || node.backup_leases().IsHeld(place, node.clock()->Now());
+    if (!IsContinuous(archive) || !goes_on || archive.archived_ms() >= request.wanted_ms()) continue;
+    request.set_place(place);
+    node.backup_leases().Ask(request, node.clock()->Now());
+    behind = archive;
+  }
+  return behind;
+}
+
 // The shard's oplog goes with it.
-absl::Status AwaitChangeStreams(Node& node, const v1::Shard& shard, MonotonicTime deadline) {
+absl::Status AwaitReadersOfChanges(Node& node, const v1::Shard& shard, MonotonicTime deadline) {
   constexpr std::chrono::milliseconds kBetweenLooksAtStreams(50);
   const MonotonicTime end = (node.clock()->Now() + deadline) / 2;
-  while (node.stream_readers().NeedTime(shard.emptied_time(), node.clock()->Now())) {
+  while (true) {
+    const std::optional<v1::ArchiveRecord> behind = AskBackupsBehind(node, shard);
+    if (!behind && !node.stream_readers().NeedTime(shard.emptied_time(), node.clock()->Now())) return absl::OkStatus();
     TERRANE_RETURN_IF_ERROR(node.CheckLeader());
+    if (behind && (behind->paused() || node.clock()->Now() >= end)) {
+      return FailedPrecondition("the backup in ", behind->place(), " lacks changes that shard ", shard.name(),
+                                " has made, and would get a gap. Let it catch up, or cancel it (terrane job show ",
+                                JobIdOf(*behind), ")");
+    }
     if (node.clock()->Now() >= end) {
       return FailedPrecondition("a change stream is still reading the changes that shard ", shard.name(),
                                 " has made. Repeat the command when the stream has caught up");
     }
     std::this_thread::sleep_for(kBetweenLooksAtStreams);
   }
-  return absl::OkStatus();
 }
 
 // So do the retry records of its dropped collections. Proxies must not take a write of theirs for a new one.
@@ -210,7 +231,7 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
     return FailedPrecondition("shard ", name, request.dead() ? " is not dead, and" : "", " still has ", Chunks(chunks),
                               ". Move them away first: terrane shard drain ", name, " --wait");
   }
-  if (answer.ok()) TERRANE_RETURN_IF_ERROR(AwaitChangeStreams(node, shard, deadline));
+  if (answer.ok()) TERRANE_RETURN_IF_ERROR(AwaitReadersOfChanges(node, shard, deadline));
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
   command.set_note(StrCat("an operator removes ", answer.ok() ? "" : "the dead shard ", name));
@@ -252,7 +273,7 @@ absl::Status RemoveEmptyShard(Node& node, const std::string& name, bool dead, co
     const v1::Shard* const found = state.FindShard(name);
     return found == nullptr ? v1::Shard() : *found;
   });
-  if (!dead) TERRANE_RETURN_IF_ERROR(AwaitChangeStreams(node, shard, deadline));
+  if (!dead) TERRANE_RETURN_IF_ERROR(AwaitReadersOfChanges(node, shard, deadline));
   v1::MetadataCommand command;
   command.set_request_id(NewUniqueBytes());
   command.set_node_note(note);

@@ -26,7 +26,6 @@
 #include "metadata/health/last_backup.h"
 #include "metadata/health/status_report.h"
 #include "metadata/health/verify_replicas.h"
-#include "metadata/jobs/backup_leases.h"
 #include "metadata/jobs/jobs_service.h"
 #include "metadata/levels.h"
 #include "metadata/node.h"
@@ -459,7 +458,7 @@ class ClusterService::Impl {
         users_(MakeUserService(node, &executor_)),
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),
         nodes_(MakeNodesService(node, &node_loop_, &executor_)),
-        jobs_(MakeJobsService({*node, *coordinator, *backend, surveyor_, backup_leases_}, &job_loop_, &executor_)),
+        jobs_(MakeJobsService({*node, *coordinator, *backend, surveyor_}, &job_loop_, &executor_)),
         heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)),
         workload_(node, &executor_) {}
   std::vector<grpc::Service*> services() {
@@ -509,7 +508,6 @@ class ClusterService::Impl {
   BalancerLoop balancer_;
   NodeLoop node_loop_;
   JobLoop job_loop_;
-  BackupLeases backup_leases_;
   ClusterRpc cluster_;
   const std::unique_ptr<grpc::Service> placement_;
   const std::unique_ptr<grpc::Service> users_;

@@ -11,7 +11,8 @@ let known = [];
 
 const words = (name) => name.toLowerCase().replace('_', ' ');
 
-function stateOf({kind, state}) {
+function stateOf({kind, state, isFailing}) {
+  if (isFailing) return 'failing';
   const isMove = kind === 'SHARD_MOVE';
   if (state === 'UNDOING') return isMove ? 'rolling back' : 'cancelling';
   if (state === 'UNDONE') return isMove ? 'rolled back' : 'cancelled';

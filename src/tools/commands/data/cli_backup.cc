@@ -168,8 +168,11 @@ absl::StatusOr<bool> LeaveToRunningBackup(client::Client& client, const BackupSt
     command.Warn(StrCat("job ", job->id(), " adds to this backup, and uses its own options in the place of --keep, ",
                         "--max-rate and --through-command"));
   }
-  TERRANE_ASSIGN_OR_RETURN(const std::optional<MadeBackup> made,
-                           AskRunningBackup(client, *job, options.wishes.new_base, command.Call(), command.tell()));
+  const absl::StatusOr<std::optional<MadeBackup>> asked =
+      AskRunningBackup(client, *job, options.wishes.new_base, command.Call(), command.tell());
+  if (absl::IsCancelled(asked.status()))
+    return absl::CancelledError(StrCat("interrupted; job ", job->id(), " continues"));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<MadeBackup> made, asked);
   if (made) command.Report(*made, options.place);
   return made.has_value();
 }

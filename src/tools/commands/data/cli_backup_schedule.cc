@@ -14,61 +14,94 @@ namespace {
 
 constexpr size_t kLongestNameOfAPlace = 2000;
 
+constexpr std::chrono::milliseconds kUsualVerificationPause = std::chrono::days(7);
+
+// What is not given stays as it is in an existing schedule.
 struct ScheduleOptions {
   std::string place;
   archive::S3Options s3;
   std::optional<std::chrono::milliseconds> keep;
-  std::chrono::milliseconds every = kUsualBackupPause;
-  std::chrono::milliseconds verify_every = std::chrono::days(7);
-  int64_t bytes_per_second = 0;
+  std::optional<std::chrono::milliseconds> every;
+  std::optional<std::chrono::milliseconds> verify_every;
+  int64_t bytes_per_second = -1;
   bool encrypt = false;
   Wait wait;
 };
 
-absl::StatusOr<v1::ScheduleBackupRequest> RequestToSchedule(const ScheduleOptions& options) {
-  const bool is_in_s3 = options.place.starts_with("s3://");
-  if (!is_in_s3 && (options.place.empty() || options.place.starts_with("s3:") || options.place.contains("://")))
-    return InvalidArgument("the place of the backup is '", options.place,
-                           "'; expected a directory or s3://BUCKET/PREFIX");
-  v1::ScheduleBackupRequest request;
-  request.set_place(NameOfBackupPlace(options.place));
+absl::StatusOr<std::string> PlaceOfSchedule(const std::string& place) {
+  if (!place.starts_with("s3://") && (place.empty() || place.starts_with("s3:") || place.contains("://")))
+    return InvalidArgument("the place of the backup is '", place, "'; expected a directory or s3://BUCKET/PREFIX");
   // The name is the only thing that the proxies get.
-  if (!IsUtf8(options.place) || request.place().size() > kLongestNameOfAPlace)
-    return InvalidArgument("the place of a schedule must be UTF-8 of at most 2,000 bytes");
-  v1::BackupSchedule& schedule = *request.mutable_schedule();
-  schedule.set_every_ms(options.every.count());
-  schedule.set_keep_ms(options.keep.value_or(std::chrono::milliseconds(0)).count());
-  schedule.set_verify_every_ms(options.verify_every.count());
-  schedule.set_bytes_per_second(options.bytes_per_second);
-  schedule.set_encrypted(options.encrypt);
-  schedule.set_s3_endpoint(options.s3.endpoint);
-  schedule.set_s3_addressing(options.s3.addressing);
-  schedule.set_s3_encryption(options.s3.encryption);
-  schedule.set_s3_kms_key(options.s3.kms_key);
-  schedule.set_s3_instance_role(options.s3.instance_role);
-  return request;
+  std::string name = NameOfBackupPlace(place);
+  if (IsUtf8(place) && name.size() <= kLongestNameOfAPlace) return name;
+  return InvalidArgument("the place of a schedule must be UTF-8 of at most 2,000 bytes");
+}
+
+absl::StatusOr<std::optional<v1::BackupSchedule>> PresentSchedule(Cli& cli, client::Client& client,
+                                                                  const std::string& place) {
+  v1::ListJobsResponse list;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListJobsRequest(), &list, cli.Call()));
+  for (const v1::JobInfo& job : list.jobs()) {
+    if (job.archive().place() == place && job.archive().has_schedule()) return job.archive().schedule();
+  }
+  return std::nullopt;
+}
+
+absl::StatusOr<v1::BackupSchedule> WantedSchedule(const ScheduleOptions& options,
+                                                  const std::optional<v1::BackupSchedule>& present) {
+  if (!present && !options.keep) return InvalidArgument("a new schedule needs --keep, such as --keep 7d");
+  v1::BackupSchedule schedule;
+  schedule.set_every_ms(kUsualBackupPause.count());
+  schedule.set_verify_every_ms(kUsualVerificationPause.count());
+  if (present) schedule = *present;
+  if (options.every) schedule.set_every_ms(options.every->count());
+  if (options.keep) schedule.set_keep_ms(options.keep->count());
+  if (options.verify_every) schedule.set_verify_every_ms(options.verify_every->count());
+  if (options.bytes_per_second >= 0) schedule.set_bytes_per_second(options.bytes_per_second);
+  v1::BackupSchedule given;
+  given.set_encrypted(options.encrypt);
+  given.set_s3_endpoint(options.s3.endpoint);
+  given.set_s3_addressing(options.s3.addressing);
+  given.set_s3_encryption(options.s3.encryption);
+  given.set_s3_kms_key(options.s3.kms_key);
+  given.set_s3_instance_role(options.s3.instance_role);
+  schedule.MergeFrom(given);
+  return schedule;
+}
+
+absl::StatusOr<std::string> SendSchedule(Cli& cli, client::Client& client, const std::string& place,
+                                         const v1::BackupSchedule& schedule) {
+  v1::ScheduleBackupRequest request;
+  request.set_place(place);
+  *request.mutable_schedule() = schedule;
+  v1::ScheduleBackupResponse response;
+  TERRANE_RETURN_IF_ERROR(client.Administer(request, &response, cli.Call()));
+  return response.id();
 }
 
 absl::StatusOr<int> ScheduleBackups(Cli& cli, const ScheduleOptions& options) {
   constexpr std::chrono::seconds kTimeToBeginABackup(90);  // longer than a proxy waits for a shard
-  TERRANE_ASSIGN_OR_RETURN(const v1::ScheduleBackupRequest request, RequestToSchedule(options));
+  TERRANE_ASSIGN_OR_RETURN(const std::string place, PlaceOfSchedule(options.place));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  v1::ScheduleBackupResponse scheduled;
-  TERRANE_RETURN_IF_ERROR(client->Administer(request, &scheduled, cli.Call()));
+  TERRANE_ASSIGN_OR_RETURN(const std::optional<v1::BackupSchedule> before, PresentSchedule(cli, *client, place));
+  TERRANE_ASSIGN_OR_RETURN(const v1::BackupSchedule wanted, WantedSchedule(options, before));
+  TERRANE_ASSIGN_OR_RETURN(const std::string id, SendSchedule(cli, *client, place, wanted));
   const auto has_tried = [](const v1::JobInfo& job) { return job.is_failing() || !job.runner().empty(); };
-  TERRANE_ASSIGN_OR_RETURN(const v1::JobInfo job, AwaitJob(cli, *client, scheduled.id(),
-                                                           {.wanted = true, .limit = kTimeToBeginABackup}, has_tried));
-  if (job.is_failing() && !scheduled.is_new())
-    return FailedPrecondition(job.reason(), ". The schedule has changed, and the proxies keep trying");
+  TERRANE_ASSIGN_OR_RETURN(const v1::JobInfo job,
+                           AwaitJob(cli, *client, id, {.wanted = true, .limit = kTimeToBeginABackup}, has_tried));
+  if (job.is_failing() && before) {
+    TERRANE_RETURN_IF_ERROR(SendSchedule(cli, *client, place, *before).status());
+    return FailedPrecondition(job.reason(), ". The schedule keeps its earlier options");
+  }
   if (job.is_failing()) {
     v1::SteerJobRequest cancel;
-    cancel.set_id(job.id());
+    cancel.set_id(id);
     cancel.set_wish(v1::CANCEL_JOB);
     v1::JobInfo cancelled;
     TERRANE_RETURN_IF_ERROR(client->Administer(cancel, &cancelled, cli.Call()));
     return FailedPrecondition(job.reason(), ". Nothing is scheduled");
   }
-  if (options.wait.wanted) return WatchJob(cli, *client, job.id(), options.wait);
+  if (options.wait.wanted) return WatchJob(cli, *client, id, options.wait);
   PrintJob(cli, job);
   return kExitOk;
 }
@@ -113,7 +146,7 @@ void AddBackupSchedule(Command& group, Cli& cli) {
                                 options, ScheduleBackups);
   command.Example("terrane backup schedule s3://backups/shop --keep 7d");
   command.Add("folder", &options->place, "s3://BUCKET/PREFIX, or a directory that all proxies share").Required();
-  command.Add("--keep", &options->keep, "Keep the moments of this time: renew the base, and prune").Required();
+  command.Add("--keep", &options->keep, "Keep the moments of this time; a new schedule needs it");
   command.Add("--every", &options->every, "Pause between two rounds (default 10s)");
   command.Add("--verify-every", &options->verify_every, "Read all files this often (default 7d); 0: never");
   command.Add("--encrypt", &options->encrypt, "Encrypt with the key in the proxies' setting backup-key-file");

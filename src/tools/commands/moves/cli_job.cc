@@ -37,6 +37,7 @@ std::string StateOfJob(const v1::JobInfo& job) {
                                  "cancelling", "done",   "cancelled",  "failed"};
   if (job.kind() == v1::JobInfo::SHARD_MOVE && job.state() == v1::JobInfo::UNDOING) return "rolling back";
   if (job.kind() == v1::JobInfo::SHARD_MOVE && job.state() == v1::JobInfo::UNDONE) return "rolled back";
+  if (job.is_failing()) return "failing";
   return v1::JobInfo::State_IsValid(job.state()) ? kNames.at(job.state()) : "unknown";
 }
 
@@ -87,7 +88,8 @@ absl::StatusOr<int> ListAllJobs(Cli& cli, const JobOptions& options) {
   std::vector<std::vector<std::string>> rows = {{"job", "kind", "subject", "state", "done", "left", "reason"}};
   for (const v1::JobInfo& job : response.jobs()) {
     rows.push_back({job.id(), KindOfJob(job), job.subject(), StateOfJob(job),
-                    StrCat(static_cast<int>(100 * job.done()), " %"), TimeLeftOfJob(job), job.reason()});
+                    job.kind() == v1::JobInfo::BACKUP ? "" : StrCat(static_cast<int>(100 * job.done()), " %"),
+                    TimeLeftOfJob(job), job.reason()});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {.right = true}, {.right = true}, {}}, rows)) cli.Line(line);
   return kExitOk;
@@ -279,7 +281,8 @@ absl::StatusOr<v1::JobInfo> AwaitJob(Cli& cli, client::Client& client, const std
 absl::StatusOr<int> WatchJob(Cli& cli, client::Client& client, const std::string& id, const Wait& wait) {
   const auto has_worked = [](const v1::JobInfo& job) {
     const bool has_base = job.kind() == v1::JobInfo::BACKUP && job.state() == v1::JobInfo::RUNNING && job.done() == 1;
-    return job.state() == v1::JobInfo::DONE || job.state() == v1::JobInfo::REVERSIBLE || has_base;
+    const bool has_window = job.state() == v1::JobInfo::REVERSIBLE && job.seconds_left() > 0;
+    return job.state() == v1::JobInfo::DONE || has_window || has_base;
   };
   const auto is_over = [&](const v1::JobInfo& job) { return has_worked(job) || job.paused_itself(); };
   TERRANE_ASSIGN_OR_RETURN(const v1::JobInfo job, AwaitJob(cli, client, id, wait, is_over));
