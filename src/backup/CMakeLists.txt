@@ -1,1 +1,1 @@
-terrane_library(backup DEPS archive client workload)
+terrane_library(backup DEPS archive client)

@@ -124,7 +124,7 @@ absl::StatusOr<MadeBackup> BackupMaker::Make() {
 absl::StatusOr<std::vector<v1::ArchivedBase>> BackupMaker::Prune(std::chrono::milliseconds keep) {
   TERRANE_ASSIGN_OR_RETURN(std::vector<v1::ArchivedBase> bases, DropOutdatedBases(*archive_, keep));
   if (bases.empty() && std::chrono::steady_clock::now() < next_removal_) return bases;
-  const absl::Status removed = RemoveFilesOfDroppedBases(*archive_);
+  absl::Status removed = RemoveFilesOfDroppedBases(*archive_);
   if (absl::IsCancelled(removed)) return removed;
   if (removed.ok()) return bases;
   warn_(StrCat("the backup is complete, but the files of old bases stay until a later try: ", MessageOf(removed)));

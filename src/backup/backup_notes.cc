@@ -2,6 +2,8 @@
 
 #include "backup/backup_archive.h"
 #include "backup/backup_prune.h"
+#include "common/base/utf8.h"
+#include "document/utf8.h"
 
 namespace terrane::tools {
 
@@ -29,6 +31,11 @@ std::string LastGapOf(const v1::BackupArchive& archive) {
       return StrCat("from ", MomentText(before_ms), " to ", MomentText(archive.bases(i).from_ms()));
   }
   return "";
+}
+
+std::string TextForCluster(std::string_view text) {
+  constexpr size_t kLongestTextForCluster = 2000;
+  return EscapeBrokenUtf8(std::string(document::Utf8Prefix(text, kLongestTextForCluster)));
 }
 
 absl::Status SendNote(client::Client& client, const v1::ArchiveNote& note, const client::CallOptions& call) {

@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <string_view>
 
 #include "client/client.h"
 #include "terrane/v1/backup_archive.pb.h"
@@ -16,6 +17,9 @@ v1::ArchiveRecord::Content ContentOf(const v1::BackupArchive& archive, std::opti
 
 // "from TIME to TIME": the last time between two finished bases that neither covers. Empty: there is none. Pure.
 std::string LastGapOf(const v1::BackupArchive& archive);
+
+// The beginning of a text, as UTF-8. An error may quote other bytes, which a request cannot carry.
+std::string TextForCluster(std::string_view text);
 
 // Needs feature level 21.
 absl::Status SendNote(client::Client& client, const v1::ArchiveNote& note, const client::CallOptions& call);

@@ -3,18 +3,9 @@
 #include <algorithm>
 #include <thread>
 
-#include "cluster/workload/filter_shape.h"
+#include "backup/backup_notes.h"
 
 namespace terrane::tools {
-namespace {
-
-// An error may quote bytes that are no UTF-8, which a request cannot carry.
-std::string TextForLease(std::string_view text) {
-  constexpr size_t kLongestTextOfALease = 2000;
-  return workload::Excerpt(text, kLongestTextOfALease);
-}
-
-}  // namespace
 
 absl::StatusOr<MadeBackup> BackupRounds::Make(BackupMaker& maker) {
   {
@@ -27,7 +18,7 @@ absl::StatusOr<MadeBackup> BackupRounds::Make(BackupMaker& maker) {
   const MutexLock lock(mutex_);
   work_.clear_progress();
   work_.set_gap(maker.gap());
-  work_.set_failure(made.ok() ? "" : TextForLease(MessageOf(made.status())));
+  work_.set_failure(made.ok() ? "" : TextForCluster(MessageOf(made.status())));
   if (made.ok() && made->base) {
     until_ms_ = made->base->until_ms();
     base_ms_ = made->base->from_ms();
@@ -54,12 +45,12 @@ bool BackupRounds::Pause(BackupMaker& maker, std::chrono::milliseconds length,
 
 void BackupRounds::SetProgress(const std::string& line) {
   const MutexLock lock(mutex_);
-  work_.set_progress(TextForLease(line));
+  work_.set_progress(TextForCluster(line));
 }
 
 void BackupRounds::GiveUp(const absl::Status& why) {
   const MutexLock lock(mutex_);
-  work_.set_failure(absl::IsCancelled(why) ? "" : TextForLease(MessageOf(why)));
+  work_.set_failure(absl::IsCancelled(why) ? "" : TextForCluster(MessageOf(why)));
   work_.set_gives_up(true);
 }
 

@@ -6,7 +6,6 @@
 #include "backup/backup_notes.h"
 #include "backup/backup_secret.h"
 #include "backup/restore_plan.h"
-#include "cluster/workload/filter_shape.h"
 #include "common/runtime/logging.h"
 
 namespace terrane::tools {
@@ -119,7 +118,6 @@ absl::Status ScheduledRun::Verify(BackupStore& store, uint64_t writer, const Loo
 }
 
 void ScheduledRun::VerifyNowAndThen(BackupStore& store, uint64_t writer, LoopThread& thread) {
-  constexpr size_t kLongestDamageText = 2000;
   const std::chrono::milliseconds every(archive_.schedule().verify_every_ms());
   const auto first_base = [&store] {
     const v1::BackupArchive archive = PeekAtArchive(store).value_or(v1::BackupArchive());
@@ -136,7 +134,7 @@ void ScheduledRun::VerifyNowAndThen(BackupStore& store, uint64_t writer, LoopThr
       v1::ArchiveNote note;
       note.set_place(archive_.place());
       note.set_by_schedule(true);
-      note.set_damage(is_damaged ? workload::Excerpt(MessageOf(status), kLongestDamageText) : "");
+      note.set_damage(is_damaged ? TextForCluster(MessageOf(status)) : "");
       if (std::exchange(damage, note.damage()) != note.damage() && is_damaged) {
         LogError("backup", "a backup is damaged, so it gets a new base", {{"status", status}});
         rounds_.WishNewBase();

@@ -35,8 +35,8 @@ def shard_moves_there_and_back_through_kills(site: Site) -> None:
 
     def kill_each_leader(job: str) -> None:
         for group in "s1", "s2", "":
-            endpoint = wait_until(lambda: [one["endpoint"] for one in cluster.status()["replicas"] if one["shard"] == group and one["leader"]],
-                                  "the group has a leader")[0]
+            endpoint = wait_until(lambda: [one for one in cluster.status()["replicas"] if one["shard"] == group and one["leader"]],
+                                  "the group has a leader")[0]["endpoint"]
             name, = (one["name"] for one in cluster.ask("cluster", "status")["processes"] if one["endpoint"] == endpoint)
             print(job_of(cluster, job)["progress"], "at the kill of", name)
             cluster.run("cluster", "kill", name)

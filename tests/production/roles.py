@@ -59,7 +59,7 @@ COMMANDS: list[tuple[str, Any]] = [
 LOOKS_AT_CLUSTER = """Diagnostics/SurveyReplicas
     Cluster/ListChunks Cluster/ListMigrations Cluster/ListSettings Cluster/ListShards Cluster/ShowMigration Cluster/Status
     Collections/ShowResharding Nodes/GetPlan Nodes/List Nodes/ListHistory Placement/ExplainChunk Placement/GetPlan Placement/ListHistory
-    Placement/PlanArrival Workload/GetLoad Workload/ListQueryBlocks balancerStatus listShards """
+    Placement/PlanArrival Jobs/List Workload/GetLoad Workload/ListQueryBlocks balancerStatus listShards """
 DB_ADMIN = """Cluster/Check Cluster/Compact Cluster/ListChunks Collections/Configure Collections/Create Collections/CreateIndex
     Collections/CreateUnsharded Collections/Drop Collections/DropIndex Collections/ListIndexes Collections/Rename Collections/ShowResharding
     Workload/ListQueries collMod collStats compact create createIndexes dbStats drop dropDatabase dropIndexes getMore listCollections
@@ -73,7 +73,7 @@ MONITOR = LOOKS_AT_CLUSTER + """Collections/ListIndexes Workload/ListIndexUses W
     shardingState getShardMap getShardVersion replSetGetConfig """
 MANAGER = LOOKS_AT_CLUSTER + """Cluster/AbortMigration Cluster/ChangeMetadataNode Cluster/ChangeReplica Cluster/DecideMigration
     Cluster/FinishUpgrade Cluster/MoveChunk Cluster/PauseMigration Cluster/SetSetting Cluster/SplitChunk Cluster/StepDown Cluster/Verify
-    Cluster/UpgradeLibraries
+    Cluster/UpgradeLibraries Jobs/MoveShard Jobs/Steer
     Collections/Reshard Collections/Shard Collections/SteerResharding Nodes/Maintain Nodes/Retire Placement/ConsolidateShards
     Placement/DrainShards Placement/MergeChunks Placement/PinChunk Placement/RemoveShard Placement/SetZone Placement/TagShard
     Placement/ConfigureBalancing Placement/SpreadCollection addShard removeShard addShardToZone removeShardFromZone
@@ -89,7 +89,7 @@ REACH = {
     "userAdmin": USER_ADMIN, "userAdminAnyDatabase": ALL_USERS + "invalidateUserCache",
     "clusterMonitor": MONITOR, "clusterManager": MANAGER, "hostManager": HOST_MANAGER,
     "clusterAdmin": MONITOR + MANAGER + HOST_MANAGER + "Collections/Drop dropDatabase",
-    "backup": LOOKS_AT_CLUSTER + """BackupJobs/GetHistory BackupJobs/SaveChanges BackupJobs/SaveChunks
+    "backup": LOOKS_AT_CLUSTER + """BackupJobs/GetHistory BackupJobs/SaveChanges BackupJobs/SaveChunks Jobs/AskForBackup Jobs/LeaseBackup
         Backups/GetCatalog Backups/NoteBackup Backups/ReadChunks Changes/Read Collections/ListIndexes
         Documents/Aggregate Documents/Count Documents/Distinct Documents/Explain Documents/Find Documents/FindOne Documents/FindSorted
         Transactions/Run Users/List Workload/ListQueries aggregate collStats count dataSize distinct explain filemd5 find getMore

@@ -18,7 +18,8 @@ def job_of(cluster: Cluster) -> Any:
 def await_round(cluster: Cluster) -> Any:
     """Returns the job, once a runner has finished another round."""
     before = int(job_of(cluster)["archive"]["archived_ms"])
-    return wait_until(lambda: (job := job_of(cluster))["runner"] and int(job["archive"]["archived_ms"]) > before and job, "a round has ended")
+    return wait_until(lambda: (job := job_of(cluster))["runner"] and int(job["archive"]["archived_ms"]) > before and job,
+                      "a round has ended")
 
 
 def warnings_of(cluster: Cluster) -> str:
@@ -147,7 +148,8 @@ def removal_of_a_shard_makes_no_silent_gap(site: Site) -> None:
 
     cluster.run("job", "pause", "backup:1")
     cluster.run("cluster", "kill", "s4-a")
-    wait_until(lambda: site.attempt("shard", "remove", "s4", "--dead", "--lose-chunks", "1", "--dir", "cluster").returncode == 0, "s4 is gone")
+    wait_until(lambda: site.attempt("shard", "remove", "s4", "--dead", "--lose-chunks", "1", "--dir", "cluster").returncode == 0,
+               "s4 is gone")
     cluster.run("job", "resume", "backup:1")
     wait_until(lambda: "has a gap from" in warnings_of(cluster), "status tells of the gap")
 

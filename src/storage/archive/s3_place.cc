@@ -87,8 +87,8 @@ absl::StatusOr<S3Place> S3Place::Parse(std::string_view name, const S3Options& o
 absl::StatusOr<S3Place> S3Place::FromProto(const v1::ArchivePlace& place) {
   std::optional<HttpAddress> endpoint = ParseS3Endpoint(place.endpoint());
   if (!endpoint) return InvalidArgument("endpoint: expected https://HOST or http://HOST");
-  const S3Place parsed{*std::move(endpoint),   place.bucket(),     place.prefix(), place.region(),
-                       place.bucket_in_host(), place.encryption(), place.kms_key()};
+  S3Place parsed{*std::move(endpoint),   place.bucket(),     place.prefix(), place.region(),
+                 place.bucket_in_host(), place.encryption(), place.kms_key()};
   TERRANE_RETURN_IF_ERROR(CheckBucketInHost(parsed));
   return parsed;
 }
