@@ -17,9 +17,9 @@ class BackupRounds {
  public:
   explicit BackupRounds(const std::string& place) { work_.set_place(place); }
 
-  // Also takes a new base if somebody waits for one.
+  // Also takes a new base if a command waits for one.
   absl::StatusOr<MadeBackup> Make(BackupMaker& maker);
-  // Ends early if somebody waits for a round. False: `cancelled` has returned true.
+  // Ends early if a command waits for a round. False: `cancelled` has returned true.
   bool Pause(BackupMaker& maker, std::chrono::milliseconds length, const std::function<bool()>& cancelled) const;
   void SetProgress(const std::string& line);
   void GiveUp(const absl::Status& why);

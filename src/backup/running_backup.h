@@ -1,4 +1,4 @@
-// What a command does about an archive that somebody adds to all the time: it asks that backup, or it is that backup.
+// Lets a command ask a continuous backup for a round, or hold the lease of its own continuous backup.
 #pragma once
 
 #include <optional>

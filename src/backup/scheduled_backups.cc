@@ -41,7 +41,7 @@ v1::LeaseBackupRequest ScheduledBackups::Report() const {
   return request;
 }
 
-// The runs continue while the metadata service is silent. Whoever takes one over shuts this proxy out of its archive.
+// The runs continue while the metadata service is silent. A proxy that takes a run over ends this one's writes.
 absl::Status ScheduledBackups::RenewLeases() {
   if (client_ == nullptr) {
     client::Options connection = options_.connection();

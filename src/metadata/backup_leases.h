@@ -20,7 +20,7 @@ inline constexpr std::chrono::seconds kBackupLease(5);
 class BackupLeases {
  public:
   struct Condition {
-    std::string runner;   // empty: nobody has the lease
+    std::string runner;   // empty: the lease is free
     uint64_t writer = 0;  // 0: the runner has not begun to write
     std::string progress;
     std::string gap;
@@ -28,7 +28,7 @@ class BackupLeases {
   };
 
   v1::LeaseBackupResponse Renew(const Archives& archives, const v1::LeaseBackupRequest& request, MonotonicTime now);
-  // The runner hears of the wish for as long as somebody repeats it.
+  // The runner hears of the request for as long as the caller repeats it.
   void Ask(const v1::AskForBackupRequest& request, MonotonicTime now);
   Condition ConditionOf(const v1::ArchiveRecord& archive, MonotonicTime now) const;
   // Also after a pause or an end, until the holder has left the archive.

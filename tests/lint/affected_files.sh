@@ -55,6 +55,6 @@ commit() { git add --all && git -c user.name=test -c user.email=test@localhost c
 git init --quiet
 option=--turn
 export TERRANE_BASE=HEAD
-turns=$(for _ in 1 2 3; do commit && lint; done | xargs -n1 | LC_ALL=C sort | paste -sd' ')
-[[ $turns == "$a $b $c" ]] || { echo "three commits have checked '$turns', and not each unit once"; exit 1; }
+turns=$(for _ in {1..10}; do commit && lint; done | xargs -n1 | LC_ALL=C sort | paste -sd' ')
+[[ $turns == "$a $b $c" ]] || { echo "ten commits have checked '$turns', and not each unit once"; exit 1; }
 expect NamesChangesOutOfTurn "echo >>src/a/high.h; echo >>$b; echo >>$c" "$a $b $c"

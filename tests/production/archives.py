@@ -217,7 +217,7 @@ def follows_changes_of_collections(site: Site, of_format_2: bool = False) -> Non
 
     follower = site.spawn([str(site.terrane), "backup", "create", "backup", "--follow", "100ms", "--dir", "cluster"], "follow.log")
     wait_until(lambda: "added" in (site.work / "follow.log").read_text(), "the command has caught up")
-    site.refused("another backup is writing", "backup", "create", "backup", "--dir", "cluster")
+    site.refused("another backup is writing", "backup", "create", "backup", "--follow", "--dir", "cluster")
     client.shop.old.insert_one({"_id": "followed"})
     wait_until(lambda: "added 1 change " in (site.work / "follow.log").read_text(), "the insert is archived")
     follower.send_signal(signal.SIGINT)

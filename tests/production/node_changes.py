@@ -55,7 +55,9 @@ def restore_copies_without_a_spare(site: Site) -> None:
         dead = machines.holders("")[0]
         machines.kill(dead)
         problem, = wait_until(lambda: [one for one in machines.status().get("problems", []) if "has been silent" in one], "it is missed")
-        assert machines.status()["problems"][1:] == [] and "the metadata service and shard s1" in problem and "terrane node " in problem
+        assert machines.status()["problems"][1:] == [] and "the metadata service and shard s1" in problem
+        # There is no spare, so retiring the node now would cost a shard.
+        assert ("terrane node " in problem or "terrane serve --join" in problem) and "To do that now" not in problem, problem
     chunks = json.loads(machines.run("chunk", "list", "--json"))["chunks"]
     assert {info["chunk"]["shard"] for info in chunks} == {"s2"}
     wait_until(lambda: list(site.work.glob("db*/s1")) == [site.work / dead / "s1"], "the survivors have removed their copies")

@@ -125,7 +125,7 @@ absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& requ
       "stopped for good, then: terrane shard remove ", name, " --dead --lose-chunks ", chunks);
 }
 
-// Asks the backups that lack changes of the shard for a round, and returns one of them. Nobody waits for a dead command.
+// Asks the backups that lack changes of the shard for a round, and returns one of them. A dead command does not count.
 std::optional<v1::ArchiveRecord> AskBackupsBehind(Node& node, const v1::Shard& shard) {
   v1::AskForBackupRequest request;
   request.set_wanted_ms(WallOfHybrid(shard.emptied_time()).count() + 1);

@@ -153,7 +153,7 @@ class LongCommand {
   };
 };
 
-// False: nobody else adds to the archive, so this command must.
+// False: no continuous backup uses the archive, so this command must write to it.
 absl::StatusOr<bool> LeaveToRunningBackup(client::Client& client, const BackupStore& store,
                                           const BackupOptions& options, LongCommand& command) {
   TERRANE_ASSIGN_OR_RETURN(const std::optional<v1::JobInfo> job,
@@ -232,7 +232,7 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
                               " needs change streams, which this cluster lacks; see terrane upgrade status");
   if (options.follow.wanted && maker.has_jobs()) lease.emplace(client.get(), &rounds);
   const absl::Status made = MakeBackups(cli, options, maker, rounds, command);
-  // Other signals come from a machine that shuts down or a terminal that closes, and nobody may notice.
+  // Other signals come from a machine that shuts down or a terminal that closes, so the alarm must stay.
   if (options.follow.wanted && Interrupted() == SIGINT) maker.End().IgnoreError();
   TERRANE_RETURN_IF_ERROR(made);
   return kExitOk;
