@@ -38,6 +38,11 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "A move was aborted because its copy differed from its source. terrane status names it."
+      - alert: TerraneDataLost
+        expr: max by (job) (terrane_cluster_losses) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "Data was lost with a shard. terrane status says what, and how to end this alarm."
       - alert: TerraneHasProblems
         expr: max by (job) (terrane_cluster_problems) > 0
         for: 2m
@@ -78,6 +83,17 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} cannot repair a damaged file. terrane status names it."
+      - alert: TerraneDiskDamagesData
+        expr: max by (job, instance) (terrane_replica_recent_damage) == 1
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damaged data in the last hour. Check its disk."
+      - alert: TerraneNameServerFails
+        expr: max by (job, instance) (terrane_replica_name_server_fails) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} cannot look up host names, and uses the addresses that it knows. Check DNS."
       - alert: TerraneDiskSlow
         expr: terrane_replica_sync_delay_seconds >= 0.3 or terrane_replica_store_wait_seconds >= 1
         for: 2m
@@ -103,7 +119,9 @@ groups:
         annotations:
           summary: "The disk of {{ $labels.instance }} is over 90 % full. Make room, or move chunks away."
       - alert: TerraneClockWrong
-        expr: terrane_clock_suspect == 1 or abs(terrane_clock_offset_seconds) >= 1
+        expr: >-
+          terrane_clock_suspect == 1 or abs(terrane_clock_offset_seconds) >= 1
+          or abs(terrane_clock_machine_seconds - timestamp(terrane_clock_machine_seconds)) >= 60
         for: 1m
         labels: {severity: warning}
         annotations:

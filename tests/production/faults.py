@@ -26,7 +26,7 @@ from typing import Any
 import pymongo
 
 from faults_rivals import kills_of_leaders, writes_on_slow_disks
-from faults_table import FAULTS, HEADER, TARGETS, Row
+from faults_table import FAULTS, HEADER, TARGETS, Row, sound_row
 from restarts import Mongodb, Terrane
 from site_of_test import Site, need_namespaces
 
@@ -88,17 +88,21 @@ def report(cells: list[str], *directories: Path) -> bool:
     return passed
 
 
-def run_row(site: Site, kind: str, target: str) -> list[str]:
-    return Row(site, kind, target).run()
+def run_row(site: Site, kind: str, target: str, alarms: bool) -> list[str]:
+    return Row(site, kind, target, alarms).run()
 
 
 def table(options: argparse.Namespace) -> bool:
     need_namespaces()
     print(HEADER, flush=True)
     rows = [(kind, target) for kind in options.only for target in options.on]
-    trials: list[Trial] = [(options.terrane, partial(run_row, kind=kind, target=target)) for kind, target in rows]
-    return all([report([FAULTS[kind].title, target, *[""] * 8, cells] if isinstance(cells, str) else cells, work)
-                for (kind, target), (cells, work) in zip(rows, results_of(trials, options.jobs))])
+    trials: list[Trial] = [(options.terrane, partial(run_row, kind=kind, target=target, alarms=options.alarms)) for kind, target in rows]
+    titles = [[FAULTS[kind].title, target] for kind, target in rows]
+    if options.alarms:
+        trials.append((options.terrane, sound_row))
+        titles.append(["none", ""])
+    return all([report([*title, *[""] * 9, cells] if isinstance(cells, str) else cells, work)
+                for title, (cells, work) in zip(titles, results_of(trials, options.jobs))])
 
 
 def syncs(options: argparse.Namespace) -> bool:
@@ -138,15 +142,16 @@ def main() -> int:
     sections = {"table": table, "syncs": syncs, "kills": kills}
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--terrane", type=lambda text: Path(text).absolute(), required=True, help=argparse.SUPPRESS)
-    parser.add_argument("--sections", nargs="+", choices=list(sections), help="default: all; with --only or --on, the table")
+    parser.add_argument("--sections", nargs="+", choices=list(sections), help="default: all; with --only, --on or --alarms, the table")
     parser.add_argument("--only", nargs="+", choices=list(FAULTS), metavar="FAULT", help=f"of the table: {', '.join(FAULTS)}")
     parser.add_argument("--on", nargs="+", choices=TARGETS, help="the targets of the table")
+    parser.add_argument("--alarms", action="store_true", help="each fault lasts until Prometheus fires a fitting one of the packaged rules")
     parser.add_argument("--jobs", type=int, default=1, help="rows of the table at a time")
     parser.add_argument("--seconds", type=float, default=30, help="of each period with slow syncs")
     parser.add_argument("--kills", type=int, default=9)
     parser.add_argument("--release", type=lambda text: Path(text).absolute(), help="`terrane` of the earlier release; ./dev gives 0913757")
     options = parser.parse_args()
-    chosen = options.sections or (["table"] if options.only or options.on else list(sections))
+    chosen = options.sections or (["table"] if options.only or options.on or options.alarms else list(sections))
     options.only, options.on = options.only or list(FAULTS), options.on or TARGETS
     if min(options.jobs, options.seconds, options.kills) <= 0:
         parser.error("--jobs, --seconds and --kills must be greater than 0")

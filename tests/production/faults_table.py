@@ -10,6 +10,7 @@ from typing import Any
 
 import pymongo
 
+from faults_alarms import ALARMS, Prometheus
 from faults_machines import SickMachines
 from site_of_test import SOURCE, Site, need_namespaces
 
@@ -19,9 +20,10 @@ from machine_faults import FOREVER_MS, HOUR, SAYS, STATUS_SECONDS  # noqa: E402
 LEAST_SECONDS = 3  # of a fault
 SERVE_SECONDS = 45  # for two rounds of each worker
 HEAL_SECONDS = 60
+ALARM_SECONDS = 180  # the longest `for` of the fitting rules, and a minute
 TARGETS = ["leader", "follower", "all"]
-HEADER = ("| fault | on | lasted | requests | errors | longest wait | line of `status` | after | gone after | lost | verdict |\n"
-          "|---|---|--:|--:|--:|--:|---|--:|--:|--:|---|")
+HEADER = ("| fault | on | lasted | requests | errors | longest wait | line of `status` | after | gone after | lost | alarms | verdict |\n"
+          "|---|---|--:|--:|--:|--:|---|--:|--:|--:|---|---|")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -57,7 +59,7 @@ FAULTS = {
 
 
 class Row:
-    def __init__(self, site: Site, kind: str, target: str) -> None:
+    def __init__(self, site: Site, kind: str, target: str, alarms: bool = False) -> None:
         self.fault, self.target = FAULTS[kind], target
         self.machines = machines = SickMachines(site, own_disks=kind == "power", preloads=self.fault.says in ("sync", "read", "clock"))
         self.traffic = machines.traffic
@@ -72,6 +74,8 @@ class Row:
         self.line = ""
         self.named_after: float | None = None
         self.ended: set[str] = set()
+        self.prometheus = Prometheus(machines) if alarms else None
+        self.raised: set[str] = set()
 
     def names_the_fault(self, line: str) -> bool:
         if line.startswith("error: "):
@@ -94,6 +98,16 @@ class Row:
         if self.must_be_named:
             self.failures.append("no line")
 
+    def await_alarm(self, prometheus: Prometheus) -> None:
+        fitting = ALARMS[self.fault.says]
+        pause, self.traffic.pause = self.traffic.pause, 1.0  # so that many rows can wait at a time
+        if not self.within(ALARM_SECONDS, lambda: bool(prometheus.alarms("firing") & fitting), pause=2):
+            self.failures.append(f"no alarm; pending: {' '.join(sorted(prometheus.alarms('pending')))}")
+        self.traffic.pause = pause
+        self.raised = prometheus.alarms("firing")
+        if wrong := prometheus.wrong_alarms(self.fault.says):
+            self.failures.append(f"wrong alarms: {' '.join(sorted(wrong))}")
+
     def serves(self) -> bool:
         """Waits until each worker has finished a round that began after now."""
         goals = [worker.rounds + 2 for worker in self.traffic.workers]
@@ -106,12 +120,12 @@ class Row:
             followers = orders.with_options(read_preference=pymongo.ReadPreference.SECONDARY_PREFERRED)
             return all(ask(orders.insert_one, {}) and ask(followers.find_one) for _ in range(10))
 
-    def within(self, seconds: float, condition: Callable[[], bool]) -> bool:
+    def within(self, seconds: float, condition: Callable[[], bool], pause: float = 0.2) -> bool:
         end = time.monotonic() + seconds
         while not condition():
             if time.monotonic() > end or self.traffic.wrong:
                 return False
-            time.sleep(0.2)
+            time.sleep(pause)
         return True
 
     def is_healthy(self) -> bool:
@@ -132,6 +146,8 @@ class Row:
     def run(self) -> list[str]:
         """Returns the cells. The last one is the verdict."""
         self.traffic.end_period()
+        if self.prometheus and (early := self.prometheus.alarms("firing")):
+            self.failures.append(f"alarms before the fault: {' '.join(sorted(early))}")
         with self.fault.inject(self.machines, self.victims):
             began = time.monotonic()
             self.await_line(began)
@@ -141,6 +157,8 @@ class Row:
             # The cluster repairs one replica by itself. If all are damaged, the end of the fault restores their files.
             if self.machines.damaged and self.must_serve and not self.within(HEAL_SECONDS, self.is_repaired):
                 self.failures.append("not repaired")
+            if self.prometheus:
+                self.await_alarm(self.prometheus)
             lasted = time.monotonic() - began
         over = time.monotonic()
         gone = f"{time.monotonic() - over:.1f} s" if self.within(HEAL_SECONDS, self.is_healthy) else "never"
@@ -157,7 +175,22 @@ class Row:
             self.failures.append(f"errors: {seen.errors[0].split(', full error')[0]}")
         return [self.fault.title, self.target, f"{lasted:.0f} s", str(seen.requests), str(len(seen.errors)), f"{seen.longest:.1f} s",
                 self.line or "none", "" if self.named_after is None else f"{self.named_after:.1f} s", gone, lost,
+                " ".join(sorted(alarm.removeprefix("Terrane") for alarm in self.raised)),
                 "; ".join(f"{failure:.250}" for failure in self.failures) or "ok"]
+
+
+def sound_row(site: Site) -> list[str]:
+    """The cells for a cluster without a fault, under traffic."""
+    machines = SickMachines(site, own_disks=False, preloads=False)
+    prometheus, seen = Prometheus(machines), set()
+    end = time.monotonic() + ALARM_SECONDS
+    while time.monotonic() < end:
+        seen |= prometheus.alarms("firing")
+        time.sleep(2)
+    period = machines.traffic.end_period()
+    seen |= prometheus.alarms("firing", "pending")
+    return ["none", "", f"{ALARM_SECONDS} s", str(period.requests), str(len(period.errors)), f"{period.longest:.1f} s", "", "", "",
+            f"0 of {machines.traffic.finish()}", " ".join(sorted(seen)), "alarms" if seen else "ok"]
 
 
 def check_row(site: Site, kind: str, target: str) -> None:

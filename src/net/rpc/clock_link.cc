@@ -150,6 +150,8 @@ void ClockLink::WriteMetrics(metrics::Page* page) const {
   const ClockTrust trust = clock_.Look();
   page->Gauge("terrane_clock_offset_seconds", "How far the wall clock of the machine is ahead of the cluster's time.",
               {}, Seconds(trust.Offset()).count());
+  page->Gauge("terrane_clock_machine_seconds", "The wall clock of the machine, since 1970.", {},
+              Seconds(std::chrono::system_clock::now().time_since_epoch()).count());
   page->Gauge("terrane_clock_suspect", "1 if the process does not use the wall clock of its machine.", {},
               trust.IsSuspect() ? 1 : 0);
   page->Gauge("terrane_clock_hybrid_ahead_seconds", "How far hybrid time is ahead of the cluster's time.", {},

@@ -2,6 +2,8 @@
 
 #include <string>
 
+#include "raft/replication/recent_damage.h"
+
 namespace terrane::replication {
 namespace {
 
@@ -18,6 +20,10 @@ void WriteConditionMetrics(const v1::ReplicaCondition& condition, const metrics:
               !condition.lacks_state().empty() || condition.has_copy());
   page->Gauge("terrane_replica_damaged", "1 if the check of files has found damage that it could not repair.", labels,
               !condition.file_check().damage().empty());
+  page->Gauge("terrane_replica_recent_damage", "1 if this process has found damaged data in the last hour.", labels,
+              RecentDamage::Exists());
+  page->Gauge("terrane_replica_name_server_fails", "1 if it cannot look up a host name that it has found before.",
+              labels, !condition.name_server().empty());
   page->Gauge("terrane_replica_copy_size_bytes", "Size of the whole copy that it fetches; 0 without one.", labels,
               condition.copy().bytes());
   page->Gauge("terrane_replica_copy_received_bytes", "How much of that copy it has.", labels,

@@ -4,6 +4,7 @@
 
 #include "common/base/status.h"
 #include "common/runtime/logging.h"
+#include "raft/replication/recent_damage.h"
 #include "raft/replication/state_mark.h"
 
 namespace terrane::replication {
@@ -25,6 +26,7 @@ void StateHealth::NeedAtLeastLocked(Position position) {
 void StateHealth::NoteGivenUpLocked(const std::string& damage) {
   tolerated_damage_.clear();
   last_damage_ = damage;
+  RecentDamage::Note();
 }
 
 void StateHealth::NoteReplacedLocked() {
@@ -45,6 +47,7 @@ void StateHealth::DamageIsGone(const std::string& damage) {
 void StateHealth::NoteLogDamage(const absl::Status& why) {
   const MutexLock lock(mutex());
   last_damage_ = MessageOf(why);
+  RecentDamage::Note();
   repaired_at_ = Now();
 }
 
@@ -52,9 +55,11 @@ void StateHealth::DescribeDamageLocked(MonotonicTime now, v1::ReplicaCondition* 
   if (!tolerated_damage_.empty() && condition->file_check().damage().empty()) {
     condition->mutable_file_check()->set_damage(StrCat(tolerated_damage_, "; no other replica has a sound state"));
   }
+  const bool lacks_set_aside = !options_.why_set_aside.empty() && core_.applied() == Position();
+  if (lacks_set_aside || !tolerated_damage_.empty()) RecentDamage::Note();
   // A small store is repaired before an operator looks.
   constexpr std::chrono::seconds kRepairStaysVisible(15);
-  if (!options_.why_set_aside.empty() && core_.applied() == Position()) {
+  if (lacks_set_aside) {
     if (condition->lacks_state().empty()) condition->set_lacks_state(PrintableText(options_.why_set_aside));
   } else if (now < repaired_at_ + kRepairStaysVisible && tolerated_damage_.empty()) {
     condition->set_repaired_damage(PrintableText(last_damage_));
