@@ -1,6 +1,7 @@
 """The cluster backs itself up, other commands ask the running backup, and a backup that stops raises an alarm."""
 import os
 import signal
+import time
 from typing import Any
 
 from archives import moment
@@ -8,7 +9,9 @@ from outside_servers import start_minio
 from s3_setups import error, serve
 from site_of_test import Cluster, Site, wait_until
 
-KILLS = 20 if os.environ.get("TERRANE_LONG") else 2
+IS_LONG = bool(os.environ.get("TERRANE_LONG"))
+KILLS = 20 if IS_LONG else 2
+OUTAGE_SECONDS = 3780 if IS_LONG else 0  # at least
 
 
 def job_of(cluster: Cluster) -> Any:
@@ -37,18 +40,18 @@ def outlasts_kills_and_its_store(site: Site) -> None:
     port = serve(site, lambda request, body: error(503, "SlowDown") if is_down else None,
                  site.environment["AWS_ENDPOINT_URL"].removeprefix("http://"))
     (site.work / "key").write_text(os.urandom(16).hex())
-    # The shards forget their changes after a second, in the place of an hour.
-    site.environment |= {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "TERRANE_BACKUP_KEY_FILE": str(site.work / "key"),
-                         "TERRANE_KEEP_CHANGES": "1s"}
+    site.environment |= {"AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}", "TERRANE_BACKUP_KEY_FILE": str(site.work / "key")}
+    if not IS_LONG:
+        site.environment["TERRANE_KEEP_CHANGES"] = "1s"  # in the place of an hour
     cluster = Cluster(site, "--shards", "1", "--replicas", "3", "--proxies", "3")
     cluster.run("collection", "create", "shop.orders")
     place = "s3://bucket/shop"
     cluster.run("backup", "schedule", place, "--keep", "1h", "--every", "500ms", "--encrypt", "--wait")
     written = 0
 
-    def write(documents: int) -> None:
+    def write(documents: int, orders: Any = None) -> None:
         nonlocal written
-        orders = cluster.mongo("admin").shop.orders
+        orders = cluster.mongo("admin").shop.orders if orders is None else orders
         for _ in range(documents):
             orders.insert_one({})
         written += documents
@@ -63,10 +66,15 @@ def outlasts_kills_and_its_store(site: Site) -> None:
     assert not warnings_of(cluster)
 
     is_down = True
+    end = time.monotonic() + OUTAGE_SECONDS
     write(1500)  # a shard removes at least 1,000 entries at a time
     middle_ms, middle = int(cluster.mongo("admin").admin.command("ping")["operationTime"].time) * 1000 + 999, written
     wait_until(lambda: f"backups have stopped: {place}" in warnings_of(cluster), "status warns")
     assert "SlowDown" in wait_until(lambda: (job := job_of(cluster))["is_failing"] and job, "the job tells why")["reason"]
+    steady = cluster.mongo("admin").shop.orders
+    while time.monotonic() < end:
+        write(10, steady)
+        time.sleep(1)
     # The followers must have kept the changes too.
     leader, = (one["endpoint"] for one in cluster.status()["replicas"] if one["shard"] == "s1" and one["leader"])
     cluster.run("cluster", "kill", next(name for name, process in cluster.processes.items() if process["endpoint"] == leader))
@@ -78,6 +86,7 @@ def outlasts_kills_and_its_store(site: Site) -> None:
     assert len(cluster.ask("backup", "list", place)["bases"]) == 1, "the archive has a gap"
     assert restored(cluster, place, "--key-file", "key") == written
     assert restored(cluster, place, "--key-file", "key", "--to", moment(middle_ms)) == middle
+    print(f"{KILLS} kills, {OUTAGE_SECONDS} s without the store, {written} writes, one base")
 
 
 def is_steered_and_asked(site: Site) -> None:
