@@ -1,1 +1,1 @@
-terrane_library(backup DEPS archive client)
+terrane_library(backup DEPS archive client routing)

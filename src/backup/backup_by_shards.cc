@@ -92,6 +92,12 @@ class ChunkCopier {
   }
 
   absl::StatusOr<bool> Round(const v1::Catalog& catalog) {
+    const std::set<std::string_view> shards(catalog.shards().begin(), catalog.shards().end());
+    for (const v1::Chunk& chunk : catalog.chunks()) {
+      if (!shards.contains(chunk.shard()))
+        return Unavailable("the loss of shard ", chunk.shard(),
+                           " has closed chunks, which a base would lack (terrane status)");
+    }
     std::vector<Chunks> work = BeginRound(catalog);
     RunJobs(work.size(), work.size(), [&](size_t shard) {
       const absl::Status copied = jobs_.Repeat([&](bool* advanced) { return CopyShard(&work[shard], advanced); });

@@ -8,6 +8,7 @@
 #include "common/base/key_range.h"
 #include "common/base/mutex.h"
 #include "common/base/units.h"
+#include "common/limits/feature_level.h"
 
 namespace terrane::tools {
 namespace {
@@ -53,8 +54,12 @@ class ChunkLoader {
 
   absl::StatusOr<TargetsOfShards> OpenTargets() {
     v1::Catalog present;
-    TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, call_));
+    if (load_.chunks.empty()) TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, call_));
     std::map<uint32_t, uint32_t> saved_ids;  // by those of the cluster
+    for (const v1::Chunk& chunk : load_.chunks) {
+      *present.add_chunks() = chunk;
+      saved_ids[chunk.collection_id()] = chunk.collection_id();
+    }
     for (const v1::Collection& collection : present.collections()) {
       const auto saved = load_.saved_ids.find(collection.name());
       if (saved != load_.saved_ids.end()) saved_ids[collection.id()] = saved->second;
@@ -158,10 +163,15 @@ class ChunkLoader {
   absl::Status RunJob(const std::string& shard, const std::vector<LoadTarget>& targets, bool* advanced) {
     size_t done = 0;
     TERRANE_RETURN_IF_ERROR(jobs_.Run(shard, plan_.base->number(), RequestFor(targets), [&](v1::JobNews& news) {
+      std::vector<v1::Chunk> full;
+      for (const int32_t place : news.loaded()) {
+        if (place < 0 || place >= std::ssize(targets)) return Internal("shard ", shard, " has named an unknown chunk");
+        full.push_back(targets[static_cast<size_t>(place)].chunk());
+      }
+      if (load_.loaded && !full.empty()) TERRANE_RETURN_IF_ERROR(load_.loaded(full));
       const MutexLock lock(mutex_);
       if (!failure_.ok()) return FailedPrecondition("another shard has failed");
       for (const int32_t place : news.loaded()) {
-        if (place < 0 || place >= std::ssize(targets)) return Internal("shard ", shard, " has named an unknown chunk");
         NoteLoaded(targets[static_cast<size_t>(place)]);
         *advanced = true;
         ++done;
@@ -187,6 +197,24 @@ class ChunkLoader {
 };
 
 }  // namespace
+
+absl::Status CheckCanTake(const v1::Catalog& present, uint32_t feature_level) {
+  if (present.shards().empty()) return FailedPrecondition("the cluster has no shard");
+  if (present.feature_level() >= feature_level) return absl::OkStatus();
+  return FailedPrecondition("the backup has feature level ", feature_level, ", and the cluster has ",
+                            present.feature_level(), "; see terrane upgrade status");
+}
+
+absl::StatusOr<v1::CheckedFiles> CheckByShards(client::Client& client, ShardJobs& jobs, const client::CallOptions& call,
+                                               uint32_t base, v1::CheckFilesRequest request,
+                                               const std::function<absl::Status(int64_t)>& checked) {
+  v1::Catalog present;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, call));
+  TERRANE_RETURN_IF_ERROR(CheckCanTake(present, kVersion02Level));
+  TERRANE_ASSIGN_OR_RETURN(const v1::ListShardsResponse list, client.ListShards(call));
+  const auto& shards = list.take_chunks().empty() ? present.shards() : list.take_chunks();
+  return jobs.Check({shards.begin(), shards.end()}, base, std::move(request), checked);
+}
 
 absl::Status LoadByShards(client::Client& client, ShardJobs& jobs, const RestorePlan& plan, const Load& load,
                           const client::CallOptions& call, const Tell& tell) {

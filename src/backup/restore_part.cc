@@ -73,6 +73,7 @@ void KeepOnly(const RestoredPart& part, v1::Catalog* catalog) {
   kept.set_cluster(catalog->cluster());
   kept.set_feature_level(catalog->feature_level());
   *kept.mutable_shards() = catalog->shards();
+  *kept.mutable_losses() = catalog->losses();
   std::set<uint32_t> ids;
   for (const v1::Collection& collection : catalog->collections()) {
     if (!part.Has(collection.name())) continue;

@@ -17,9 +17,34 @@ constexpr std::chrono::seconds kTimeToGiveUpRestore(10);
 
 }  // namespace
 
-RestoreStep::RestoreStep(client::Client* client, const v1::Catalog& present, client::CallOptions call)
+absl::Status RestoreSteering::Tell(const std::string& line, const tools::Tell& tell) {
+  constexpr std::chrono::milliseconds kBetweenLooksAtAPause(200);
+  MutexLock lock(mutex_);
+  progress_ = line;
+  while (wish_.paused() && !wish_.cancelled()) {
+    TERRANE_RETURN_IF_ERROR(tell("paused; " + line));
+    heard_.wait_for(lock, kBetweenLooksAtAPause);
+  }
+  return wish_.cancelled() ? FailedPrecondition("an operator has cancelled the job of this restore") : tell(line);
+}
+
+std::string RestoreSteering::progress() const {
+  const MutexLock lock(mutex_);
+  return progress_;
+}
+
+void RestoreSteering::Hear(const v1::RenewStepResponse& wish) {
+  const MutexLock lock(mutex_);
+  wish_.set_paused(wish.paused());
+  if (wish.cancelled()) wish_.set_cancelled(true);
+  heard_.notify_all();
+}
+
+RestoreStep::RestoreStep(client::Client* client, const v1::Catalog& present, client::CallOptions call,
+                         RestoreSteering* steering)
     : client_(*client),
       call_(std::move(call)),
+      steering_(*steering),
       id_(present.feature_level() >= kVersion03Level ? Random::SystemSeed() | 1 : 0),
       writer_(id_ == 0 ? 0 : 1) {
   // A whole restore closes the collections that it resumes, and the number of a gate never decreases.
@@ -62,7 +87,12 @@ absl::Status RestoreStep::Renew(const client::CallOptions& call) {
   v1::RenewStepRequest request;
   v1::RenewStepResponse response;
   request.set_step(id_);
-  return id_ == 0 ? absl::OkStatus() : client_.Administer(request, &response, call);
+  if (id_ == 0) return absl::OkStatus();
+  request.set_progress(steering_.progress());
+  absl::Status status = client_.Administer(request, &response, call);
+  // A step that has ended is no longer paused.
+  if (status.ok() || absl::IsAborted(status)) steering_.Hear(response);
+  return status;
 }
 
 absl::Status RestoreStep::Close(uint32_t collection) {

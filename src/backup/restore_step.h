@@ -6,18 +6,35 @@
 #include <optional>
 #include <string>
 
+#include "backup/backup_folder.h"
 #include "client/client.h"
+#include "common/base/mutex.h"
 #include "common/runtime/periodic.h"
 #include "terrane/v1/backup.pb.h"
 
 namespace terrane::tools {
+
+// Connects the work of a restore with its job. Thread-safe.
+class RestoreSteering {
+ public:
+  // For the work. Blocks while an operator has paused the job. kFailedPrecondition: the job was cancelled.
+  absl::Status Tell(const std::string& line, const tools::Tell& tell);
+  std::string progress() const;
+  void Hear(const v1::RenewStepResponse& wish);
+
+ private:
+  mutable Mutex mutex_;
+  ConditionVariable heard_;
+  std::string progress_ ABSL_GUARDED_BY(mutex_) = "beginning";
+  v1::RenewStepResponse wish_ ABSL_GUARDED_BY(mutex_);
+};
 
 // Below feature level 21 there are no steps. Then no call does anything, and `id` and `writer` are 0.
 // Not thread-safe. Calls block.
 class RestoreStep {
  public:
   // `present`: the catalog of the cluster.
-  RestoreStep(client::Client* client, const v1::Catalog& present, client::CallOptions call);
+  RestoreStep(client::Client* client, const v1::Catalog& present, client::CallOptions call, RestoreSteering* steering);
   // Gives up a step that has begun and is not complete. The collections of a whole restore then stay closed, and those
   // of a part are dropped. If the cluster does not answer, it does the same when the lease ends.
   ~RestoreStep();
@@ -46,6 +63,7 @@ class RestoreStep {
 
   client::Client& client_;
   const client::CallOptions call_;
+  RestoreSteering& steering_;
   const uint64_t id_;
   uint64_t writer_ = 0;
   std::optional<Periodic> renewals_;  // set while the step is open

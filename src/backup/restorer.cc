@@ -26,6 +26,7 @@
 #include "common/limits/certificate_setting.h"
 #include "common/limits/compatibility.h"
 #include "common/limits/feature_level.h"
+#include "common/limits/loss_text.h"
 #include "common/limits/request_settings.h"
 #include "document/collection_kind.h"
 #include "document/shard_key.h"
@@ -46,13 +47,6 @@ constexpr char kSettingOfCopies[] = "cluster.copies";
 std::string UnfinishedRestoreOf(const v1::Catalog& catalog) {
   const auto mark = catalog.settings().find(kRestoreSetting);
   return mark == catalog.settings().end() ? "" : mark->second;
-}
-
-absl::Status CheckCanTake(const v1::Catalog& present, uint32_t feature_level) {
-  if (present.shards().empty()) return FailedPrecondition("the cluster has no shard");
-  if (present.feature_level() >= feature_level) return absl::OkStatus();
-  return FailedPrecondition("the backup has feature level ", feature_level, ", and the cluster has ",
-                            present.feature_level(), "; see terrane upgrade status");
 }
 
 class Restorer {
@@ -646,6 +640,20 @@ void LeaveOutHalfMade(RestorePlan* plan) {
   for (const uint32_t id : left_out) plan->proofs.erase(id);
 }
 
+void WarnOfLosses(RestorePlan* plan) {
+  const v1::Catalog& catalog = plan->catalog.catalog();
+  for (const v1::Loss& loss : catalog.losses()) {
+    const auto is_affected = [&loss](const v1::Collection& collection) {
+      return std::ranges::contains(loss.collections(), collection.name()) ||
+             loss.collections_size() >= kCollectionsOfALoss;
+    };
+    if (std::ranges::none_of(catalog.collections(), is_affected)) continue;
+    plan->warnings.push_back(StrCat("before this moment, ", DescribeLoss(loss), ". A moment before ",
+                                    MomentText(loss.since_ms()),
+                                    " may have that data: see terrane backup list, and --to"));
+  }
+}
+
 void WarnOfExpiry(RestorePlan* plan) {
   for (const v1::Collection& collection : plan->catalog.catalog().collections()) {
     if (collection.options().has_expire_after_seconds())
@@ -658,21 +666,11 @@ void WarnOfExpiry(RestorePlan* plan) {
   }
 }
 
-absl::StatusOr<v1::CheckedFiles> CheckByShards(client::Client& client, ShardJobs& jobs, const client::CallOptions& call,
-                                               uint32_t base, v1::CheckFilesRequest request,
-                                               const std::function<absl::Status(int64_t)>& checked) {
-  v1::Catalog present;
-  TERRANE_RETURN_IF_ERROR(client.Administer(v1::GetCatalogRequest(), &present, call));
-  TERRANE_RETURN_IF_ERROR(CheckCanTake(present, kVersion02Level));
-  TERRANE_ASSIGN_OR_RETURN(const v1::ListShardsResponse list, client.ListShards(call));
-  const auto& shards = list.take_chunks().empty() ? present.shards() : list.take_chunks();
-  return jobs.Check({shards.begin(), shards.end()}, base, std::move(request), checked);
-}
-
 // It begins before the files are checked, so that the collections that it replaces take no writes meanwhile.
 class PartRestorer {
  public:
-  PartRestorer(client::Client* client, const RestoreSettings* settings) : client_(*client), settings_(*settings) {}
+  PartRestorer(client::Client* client, const RestoreSettings* settings, RestoreSteering* steering)
+      : client_(*client), settings_(*settings), steering_(steering) {}
 
   // `saved` is a catalog of the backup. If the moment lacks one of its collections, that one opens at the end.
   absl::Status Hold(const v1::Catalog& saved) {
@@ -680,7 +678,7 @@ class PartRestorer {
     if (!step_) {
       v1::Catalog present;
       TERRANE_RETURN_IF_ERROR(client_.Administer(v1::GetCatalogRequest(), &present, settings_.call));
-      step_.emplace(&client_, present, settings_.call);
+      step_.emplace(&client_, present, settings_.call, steering_);
       names_.emplace(&client_, &*step_, present, settings_.replace, settings_.call);
       TERRANE_RETURN_IF_ERROR(
           step_->Begin(v1::CatalogStep::REPLACEMENT, StrCat("the restore of ", part.NewNameOf(part.only))));
@@ -716,6 +714,7 @@ class PartRestorer {
  private:
   client::Client& client_;
   const RestoreSettings& settings_;
+  RestoreSteering* const steering_;
   std::optional<RestoreStep> step_;
   std::optional<RestoreNames> names_;
 };
@@ -723,7 +722,9 @@ class PartRestorer {
 }  // namespace
 
 absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, const RestoreSettings& settings,
-                                    const Tell& tell) {
+                                    const Tell& show) {
+  RestoreSteering steering;
+  const Tell tell = [&](const std::string& line) { return steering.Tell(line, show); };
   const RestoredPart& part = settings.part;
   TERRANE_RETURN_IF_ERROR(part.Check());
   if (part.only.empty() ? settings.replace : settings.resume)
@@ -737,7 +738,7 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
   ShardJobs jobs(&client, &store, archive.writer(), settings.jobs, settings.call);
   const CheckFiles check = std::bind_front(&CheckByShards, std::ref(client), std::ref(jobs), std::cref(settings.call));
   const std::string mark = present.collections().empty() || !part.only.empty() ? "" : UnfinishedRestoreOf(present);
-  PartRestorer of_part(&client, &settings);
+  PartRestorer of_part(&client, &settings, &steering);
   const Announce hold = [&](const v1::Catalog& saved) {
     return part.only.empty() ? absl::OkStatus() : of_part.Hold(saved);
   };
@@ -746,6 +747,7 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
     return InvalidArgument(
         "--max-rate: an older version has made this backup, and the command inserts its documents itself");
   LeaveOutHalfMade(&plan);
+  WarnOfLosses(&plan);
   for (v1::Collection& collection : *plan.catalog.mutable_catalog()->mutable_collections())
     collection.set_name(part.NewNameOf(collection.name()));
   if (settings.hold_expiry) HoldExpiry(plan.catalog.mutable_catalog(), &plan.warnings);
@@ -759,7 +761,7 @@ absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, 
       shards[shard.name()].insert(shard.tags().begin(), shard.tags().end());
   }
   if (part.only.empty()) {
-    RestoreStep step(&client, present, settings.call);
+    RestoreStep step(&client, present, settings.call, &steering);
     TERRANE_RETURN_IF_ERROR(
         Restorer(&client, &store, &jobs, &step, &plan, std::move(present), shards, &settings, &tell).Run());
   } else {

@@ -29,6 +29,6 @@ struct RestoreSettings {
 //
 // Returns what it has restored. kDataLoss: a file is damaged, or a digest differs.
 absl::StatusOr<RestorePlan> Restore(client::Client& client, BackupStore& store, const RestoreSettings& settings,
-                                    const Tell& tell);
+                                    const Tell& show);
 
 }  // namespace terrane::tools

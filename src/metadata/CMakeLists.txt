@@ -2,3 +2,4 @@ terrane_library(metadata DEPS access health replication document pipeline routin
 terrane_share_unit(. server)
 terrane_share_unit(catalog reshard state)
 terrane_share_unit(health nodes placement)
+terrane_share_unit(jobs rebuild)

@@ -16,6 +16,8 @@
 #include "metadata/backup_leases.h"
 #include "metadata/catalog/entry_passes.h"
 #include "metadata/clock_judge.h"
+#include "metadata/epoch_guard.h"
+#include "metadata/jobs/running_restores.h"
 #include "metadata/nodes/node_registry.h"
 #include "metadata/proxy_registry.h"
 #include "metadata/shard_registry.h"
@@ -46,6 +48,8 @@ class Node : public migration::MetadataGateway {
     HybridClock* hybrid_clock = nullptr;  // that calls carry; null: its own
     // Called on the apply thread; the node serves as the leader when it returns. May be null.
     std::function<void()> before_leading = nullptr;
+    std::function<void(uint32_t)> on_replaced = nullptr;  // as in EpochGuard
+    bool is_for_rebuild = false;                          // its first leader begins no cluster
   };
 
   // `machine` must outlive this object.
@@ -73,6 +77,8 @@ class Node : public migration::MetadataGateway {
   const ProxyRegistry& proxies() const { return proxies_; }
   CommandTimes& command_times() { return command_times_; }
   ClockJudge& clock_judge() { return clock_judge_; }
+  RunningRestores& restores() { return restores_; }
+  EpochGuard& epoch_guard() { return epoch_guard_; }
   EntryPasses& entry_passes() { return entry_passes_; }
   StreamReaders& stream_readers() { return stream_readers_; }
   BackupLeases& backup_leases() { return backup_leases_; }
@@ -134,8 +140,10 @@ class Node : public migration::MetadataGateway {
   HybridClock own_hybrid_{options_.clock};
   CommandTimes command_times_{options_.hybrid_clock != nullptr ? options_.hybrid_clock : &own_hybrid_};
   ClockJudge clock_judge_{this};
+  EpochGuard epoch_guard_{machine_, options_.on_replaced};
   StreamReaders stream_readers_;
   BackupLeases backup_leases_;
+  RunningRestores restores_;
   EntryPasses entry_passes_{std::hash<std::string>()(NewUniqueBytes())};
   mutable std::mutex address_mutex_;
   std::string address_;  // empty: use the address in the list of members

@@ -27,6 +27,7 @@ Milliseconds* TimedShard(Observations* seen, StepKind kind) {
     case StepKind::kRelease:
     case StepKind::kDropTarget:
     case StepKind::kDropSource:
+    case StepKind::kGiveUp:
       return nullptr;
   }
   return nullptr;

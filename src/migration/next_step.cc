@@ -129,6 +129,8 @@ std::string_view NameOf(StepKind kind) {
       return "drop copy (target)";
     case StepKind::kDropSource:
       return "drop copy (source)";
+    case StepKind::kGiveUp:
+      return "give up";
   }
   return "unknown";
 }
@@ -313,6 +315,7 @@ v1::SetIndexesStep StageContext::IndexesRequest() const {
   entry->set_copy_id(record.target_copy());
   entry->set_schema_revision(collection.schema_revision);
   entry->set_name_revision(collection.name_revision);
+  if (collection.name_revision != 0) entry->set_name(collection.collection);
   entry->mutable_indexes()->Add(collection.indexes.begin(), collection.indexes.end());
   if (collection.write_gate) *entry->mutable_write_gate() = *collection.write_gate;
   if (collection.options) *entry->mutable_options() = *collection.options;
@@ -359,6 +362,7 @@ v1::PrepareStep StageContext::PrepareRequest(uint64_t pin) const {
   entry->set_shard_key(seen.context.shard_key);
   entry->set_pin(pin);
   entry->set_standby(record.reverses() != 0);
+  entry->set_leased(record.leased());
   entry->set_shared(record.partner() != 0 || BatchOf(record) != 0);
   return step;
 }

@@ -61,6 +61,12 @@ MoveMethod<v1::CreateChunkStep, v1::StepResponse> MethodOf(const v1::CreateChunk
 MoveMethod<v1::SplitChunkStep, v1::StepResponse> MethodOf(const v1::SplitChunkStep*) {
   return &MoveStub::SplitChunk;
 }
+MoveMethod<v1::TakeBackStep, v1::StepResponse> MethodOf(const v1::TakeBackStep*) {
+  return &MoveStub::TakeBack;
+}
+MoveMethod<v1::GiveUpStep, v1::StepResponse> MethodOf(const v1::GiveUpStep*) {
+  return &MoveStub::GiveUp;
+}
 
 MoveMethod<v1::DropEmptyStep, v1::StepResponse> MethodOf(const v1::DropEmptyStep*) {
   return &MoveStub::DropEmpty;
@@ -80,7 +86,7 @@ MoveMethod<v1::ReadRekeyedRequest, v1::RekeyedPage> MethodOf(const v1::ReadRekey
 bool NeedsNoRemovedShard(const StepRequest& request) {
   return std::holds_alternative<v1::OwnStep>(request) || std::holds_alternative<v1::ReleaseStep>(request) ||
          std::holds_alternative<v1::EndAttemptStep>(request) || std::holds_alternative<v1::DropCopyStep>(request) ||
-         std::holds_alternative<v1::CreateChunkStep>(request);
+         std::holds_alternative<v1::CreateChunkStep>(request) || std::holds_alternative<v1::GiveUpStep>(request);
 }
 
 template <typename Request, typename Response>

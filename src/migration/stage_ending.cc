@@ -67,6 +67,19 @@ void FreeChunkIfGone(StageContext& context, const std::optional<MonotonicTime>& 
   context.Propose(std::move(command));
 }
 
+// The old copy takes over as a LostChunk. The shard that has owned the chunk gets no lease until it has heard of that.
+void PlanForced(StageContext& context) {
+  const v1::Migration& record = context.record;
+  context.Wait(StrCat("the rollback was forced, and shard ", record.source(), " is told when it returns"));
+  v1::GiveUpStep step;
+  *step.mutable_entry()->mutable_move() = context.Ref();
+  step.mutable_entry()->set_collection_id(record.collection_id());
+  step.mutable_entry()->set_copy_id(record.source_copy());
+  *step.mutable_entry()->mutable_range() = record.range();
+  if (context.Once(StepKind::kGiveUp, record.source(), std::move(step), kEndingTimeout) != nullptr)
+    context.Advance(Stage::kAborted);
+}
+
 }  // namespace
 
 void PlanCommitted(StageContext& context) {
@@ -114,11 +127,18 @@ void PlanCleaning(StageContext& context) {
   context.Wait("the source removes its old copy");
   const auto* dropped =
       context.Once(StepKind::kDropSource, record.source(), DropRequest(context, record.source_copy()), kEndingTimeout);
+  // Otherwise the end of the way back has ended the lease.
+  if (record.leased() && record.reverses() == 0 && record.way_back() == 0 &&
+      context.Once(StepKind::kEndAttemptTarget, record.target(),
+                   context.EndAttemptRequest(record.attempt(), /*abort=*/true, /*source=*/false),
+                   kEndingTimeout) == nullptr)
+    return;
   if (dropped != nullptr) context.Advance(Stage::kDone);
 }
 
 void PlanAborting(StageContext& context) {
   const v1::Migration& record = context.record;
+  if (record.forced()) return PlanForced(context);
   context.Wait(StrCat("both shards are told that the move is over: ", record.reason()));
   const auto* source =
       context.Once(StepKind::kEndAttemptSource, record.source(),

@@ -26,15 +26,17 @@ enum class StepKind {
   kEndAttemptTarget,
   kDropTarget,
   kDropSource,
+  kGiveUp,
 };
-inline constexpr int kStepKinds = 15;
+inline constexpr int kStepKinds = 16;
 
 std::string_view NameOf(StepKind kind);
 
-using StepRequest = std::variant<v1::PinStep, v1::PrepareStep, v1::ImportStep, v1::VerifyStep, v1::FenceStep,
-                                 v1::FenceReadsStep, v1::CompleteStep, v1::OwnStep, v1::ReleaseStep, v1::EndAttemptStep,
-                                 v1::DropCopyStep, v1::CreateChunkStep, v1::SplitChunkStep, v1::DropEmptyStep,
-                                 v1::SetIndexesStep, v1::ReshardStep, v1::ReadRekeyedRequest>;
+using StepRequest =
+    std::variant<v1::PinStep, v1::PrepareStep, v1::ImportStep, v1::VerifyStep, v1::FenceStep, v1::FenceReadsStep,
+                 v1::CompleteStep, v1::OwnStep, v1::ReleaseStep, v1::EndAttemptStep, v1::DropCopyStep,
+                 v1::CreateChunkStep, v1::SplitChunkStep, v1::DropEmptyStep, v1::SetIndexesStep, v1::ReshardStep,
+                 v1::ReadRekeyedRequest, v1::TakeBackStep, v1::GiveUpStep>;
 using StepAnswer = std::variant<v1::StepResponse, v1::ImportStatus, v1::VerifyStatus, v1::IndexesStatus,
                                 v1::ReshardAnswer, v1::RekeyedPage>;
 

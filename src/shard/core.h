@@ -30,6 +30,7 @@ namespace terrane::shard {
 class Pacer;
 class TransactionPath;
 class TransactionStatement;
+class WindowLeases;
 class WriteAttempts;
 class WriteBrake;
 
@@ -58,7 +59,8 @@ struct Core {
   Timer* timer = nullptr;
   WriteBrake* brake = nullptr;
   OperationCounts* counts = nullptr;
-  Pacer* pacer = nullptr;  // null: nothing slows long scans down
+  WindowLeases* leases = nullptr;  // null: chunks serve without them
+  Pacer* pacer = nullptr;          // null: nothing slows long scans down
   TransactionPath* transactions = nullptr;
   // Called when a request knows a newer owner than this shard. Makes the shard ask the metadata service. Must not
   // block.

@@ -14,8 +14,8 @@ namespace {
 
 class GrpcMetadataLink final : public MetadataLink {
  public:
-  GrpcMetadataLink(std::vector<std::string> endpoints, const rpc::ChannelOptions& options)
-      : pool_(options), client_(&pool_, endpoints) {
+  GrpcMetadataLink(std::vector<std::string> endpoints, const rpc::ChannelOptions& options, std::function<Known()> known)
+      : pool_(options), client_(&pool_, endpoints), known_(std::move(known)) {
     rpc::PrepareAddresses(std::move(endpoints));
   }
 
@@ -47,10 +47,13 @@ class GrpcMetadataLink final : public MetadataLink {
 
  private:
   template <typename Response, typename Request>
-  absl::StatusOr<Response> Call(const Request& request,
+  absl::StatusOr<Response> Call(Request request,
                                 grpc::Status (v1::Metadata::Stub::*method)(grpc::ClientContext*, const Request&,
                                                                            Response*),
                                 std::chrono::milliseconds timeout) {
+    const Known known = known_ ? known_() : Known();
+    request.set_epoch(known.epoch);
+    if constexpr (requires { request.set_copy_revision(0); }) request.set_copy_revision(known.copy_revision);
     Response response;
     absl::Status status =
         client_.Call(Clock::System()->Now() + timeout,
@@ -65,14 +68,15 @@ class GrpcMetadataLink final : public MetadataLink {
 
   rpc::ChannelPool pool_;
   rpc::LeaderClient client_;
+  const std::function<Known()> known_;
   std::atomic<bool> cancelled_ = false;
 };
 
 }  // namespace
 
 std::unique_ptr<MetadataLink> MetadataLink::Connect(std::vector<std::string> endpoints,
-                                                    const rpc::ChannelOptions& options) {
-  return std::make_unique<GrpcMetadataLink>(std::move(endpoints), options);
+                                                    const rpc::ChannelOptions& options, std::function<Known()> known) {
+  return std::make_unique<GrpcMetadataLink>(std::move(endpoints), options, std::move(known));
 }
 
 }  // namespace terrane::shard

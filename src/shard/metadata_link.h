@@ -1,6 +1,7 @@
 // The shard's calls to the metadata service.
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -17,8 +18,14 @@ namespace terrane::shard {
 // Thread-safe. Each call finds the leader and blocks for at most `timeout`.
 class MetadataLink {
  public:
-  // Uses gRPC.
-  static std::unique_ptr<MetadataLink> Connect(std::vector<std::string> endpoints, const rpc::ChannelOptions& options);
+  // What the shard knows of the service, so that one which has been replaced or has lost its data does not answer.
+  struct Known {
+    uint32_t epoch = 0;
+    uint64_t copy_revision = 0;
+  };
+  // Uses gRPC. `known` may be null.
+  static std::unique_ptr<MetadataLink> Connect(std::vector<std::string> endpoints, const rpc::ChannelOptions& options,
+                                               std::function<Known()> known = nullptr);
   virtual ~MetadataLink() = default;
 
   // What has become of a move. Linearizable. An answer without a record proves nothing about a move that is still alive

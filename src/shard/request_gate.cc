@@ -6,6 +6,7 @@
 #include "migration/ownership/convert.h"
 #include "net/rpc/status.h"
 #include "shard/state/name_fence.h"
+#include "shard/window_leases.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -13,7 +14,12 @@ namespace v1 = terrane::v1;
 namespace {
 
 absl::Status Answer(const Core& core, const Verdict& verdict) {
-  if (verdict.serves()) return absl::OkStatus();
+  if (MayServe(core, verdict)) return absl::OkStatus();
+  if (verdict.serves()) {
+    return rpc::WithReason(Unavailable("shard ", core.shard, " reaches neither the metadata service nor shard ",
+                                       verdict.old_shard, ", which may have taken the chunk back"),
+                           v1::ErrorDetail::ROUTE_AHEAD);
+  }
   if (verdict.kind == Verdict::Kind::kAhead && core.ask_metadata) core.ask_metadata();
   return ToStatus(verdict, core.shard);
 }
@@ -35,6 +41,13 @@ absl::Status CheckNameOfRoute(const Core& core, const v1::Route& route) {
 }
 
 }  // namespace
+
+bool MayServe(const Core& core, const Verdict& verdict) {
+  if (!verdict.serves()) return false;
+  // A follower promises no fresh data.
+  return verdict.old_shard.empty() || core.leases == nullptr ||
+         core.leases->HoldsAt(verdict.old_shard, core.clock->Now()) || !core.proposer->ServingTerm().ok();
+}
 
 RequestRoute RouteOf(const v1::Route& route) {
   return {CollectionId(route.collection_id()), CopyId(route.copy_id()), Token(route.token()), route.frozen()};

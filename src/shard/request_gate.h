@@ -15,6 +15,9 @@
 
 namespace terrane::shard {
 
+// Whether the verdict serves, and the chunk has its lease if it needs one.
+bool MayServe(const Core& core, const Verdict& verdict);
+
 RequestRoute RouteOf(const terrane::v1::Route& route);
 
 // The part of the route's range that a request concerns: `range`, or the whole route if it is unset, beginning at the

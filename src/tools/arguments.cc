@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/status.h"
 #include "common/base/suggest.h"
 #include "common/base/units.h"
@@ -419,6 +420,15 @@ absl::StatusOr<Request> Parse(const Command& root, std::vector<std::string> word
   if (request.help) return request;
   TERRANE_RETURN_IF_ERROR(ReadWords(*command, words, std::move(given)));
   return request;
+}
+
+Argument::Take NamesInto(std::vector<std::string>* names) {
+  return [names](const std::string& list) -> absl::Status {
+    for (const absl::string_view name : absl::StrSplit(list, ',')) {
+      if (names->emplace_back(absl::StripAsciiWhitespace(name)).empty()) return InvalidArgument("a name is empty");
+    }
+    return absl::OkStatus();
+  };
 }
 
 }  // namespace terrane::tools

@@ -84,6 +84,9 @@ struct Wait {
   std::optional<std::chrono::milliseconds> limit;
 };
 
+// For an option whose value lists names with commas between them.
+Argument::Take NamesInto(std::vector<std::string>* names);
+
 class Command {
  public:
   using Action = std::function<absl::StatusOr<int>()>;  // returns the exit code

@@ -109,6 +109,9 @@ void AddZoneCommands(Command& root, Cli& cli);
 void AddMergeCommands(Command& chunk, Cli& cli);
 void AddShardMoveCommand(Command& shard, Cli& cli);
 void AddDrainCommands(Command& shard, Cli& cli);
+// `shard restore|dismiss`, and `metadata rebuild`.
+void AddLossCommands(Command& shard, Cli& cli);
+void AddRebuildCommand(Command& metadata, Cli& cli);
 // `shard replica ...` and `shard step-down`; `shard` is the group of AddShardCommands.
 void AddReplicaCommands(Command& shard, Cli& cli);
 void AddImportCommand(Command& root, Cli& cli);

@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <optional>
 
+#include "common/base/status.h"
+#include "common/limits/blank_service.h"
 #include "terrane/v1/diagnostics.pb.h"
 
 namespace terrane::tools {
@@ -21,6 +23,7 @@ absl::StatusOr<v1::StatusResponse> AskForStatus(client::Client& client, std::chr
     const bool is_last = left < patience + 2 * kTimeForView;
     absl::StatusOr<v1::StatusResponse> status = client.Status({.deadline = is_last ? left : patience});
     if (!absl::IsUnavailable(status.status()) && !absl::IsDeadlineExceeded(status.status())) return status;
+    if (MessageOf(status.status()).contains(kServiceIsBlank)) return Unavailable(kServiceIsBlank);
     if (is_last) return view ? *std::move(view) : status;
     // The client has found no proxy.
     if (Steady::now() - began < patience / 2) return status;

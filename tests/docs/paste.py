@@ -16,8 +16,17 @@ from pathlib import Path
 SOURCE, PROGRAMS = (Path(argument).resolve() for argument in sys.argv[1:3])
 PAGE = sys.argv[3]
 TUTORIAL = "docs/guide/tutorial.md"
+DISASTERS = "docs/operations/disasters.md"
 # In this order.
 EXPECTED = {
+    DISASTERS: [
+        r"shard s3 is removed, and other shards serve its 1 chunk\n  kept +all writes up to",
+        r"rolled back without s4: s1 owns",
+        r"shard s4 is removed",
+        r"rebuilt 1 collection with 3 chunks from 2 shards: s1, s2",
+        r"\n4\n",
+        r"cluster \S+ is stopped",
+    ],
     "README.md": [
         r"node 1 of cluster \S+ serves at 127\.0\.0\.1:7420",
         r"shop\.orders: \d+ chunks on 1 shard",
@@ -79,6 +88,8 @@ network = own_network()
 blocks = re.findall(r"^```sh\n(.*?)^```", (SOURCE / PAGE).read_text(), re.M | re.S)
 if PAGE == TUTORIAL:
     steps = tutorial_steps(blocks) if network else on_own_address(tutorial_steps(blocks))
+elif PAGE == DISASTERS:
+    steps = "".join(blocks)
 else:
     steps = next(block for block in blocks if re.search("terrane (serve|cluster start) --dir /tmp/", block))
 example = re.search(r"(?:--dir|mkdir) (/tmp/\w+)", steps)

@@ -347,6 +347,8 @@ class Simulation {
   Result Do(StepKind, const v1::DropEmptyStep&) { return absl::UnimplementedError(""); }
   Result Do(StepKind, const v1::ReshardStep&) { return absl::UnimplementedError(""); }
   Result Do(StepKind, const v1::ReadRekeyedRequest&) { return absl::UnimplementedError(""); }
+  Result Do(StepKind, const v1::TakeBackStep&) { return absl::UnimplementedError(""); }
+  Result Do(StepKind, const v1::GiveUpStep&) { return absl::UnimplementedError(""); }
   Result Do(StepKind, const v1::FenceStep& step) {
     const uint32_t attempt = step.entry().move().attempt();
     if (Dead(source_.dead, attempt)) return Stale();

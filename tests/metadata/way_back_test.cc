@@ -13,9 +13,10 @@ class WayBackTest : public StateFixture {
   static constexpr auto kOk = absl::StatusCode::kOk;
   static constexpr auto kRefused = absl::StatusCode::kFailedPrecondition;
 
-  void SetUp() override {
+  void SetUp() override { BeginAt(kWayBackLevel); }
+  void BeginAt(uint32_t level) {
     v1::MetadataCommand raise;
-    raise.mutable_raise_level()->set_level(kWayBackLevel);
+    raise.mutable_raise_level()->set_level(level);
     Do(raise);
     for (const char* shard : {"s1", "s2", "s3"}) AddShard(shard);
     collection_ = CreateReady("a.b");
@@ -55,6 +56,51 @@ class WayBackTest : public StateFixture {
   uint32_t collection_ = 0;
   uint64_t move_ = 0;
 };
+
+class ForcedWayBackTest : public WayBackTest {
+ protected:
+  void SetUp() override { BeginAt(kVersion03Level); }
+  absl::StatusCode Change(const std::function<void(v1::LossChange&)>& fill) {
+    v1::MetadataCommand command;
+    fill(*command.mutable_change_loss());
+    return Code(command);
+  }
+};
+
+TEST_F(ForcedWayBackTest, KeepsTheChunkClosedUntilItIsChecked) {
+  OpenWindow();
+  for (int repeated = 0; repeated < 2; ++repeated)
+    ASSERT_EQ(Change([this](auto& change) { change.mutable_force_rollback()->set_move(move_); }), kOk);
+  ASSERT_EQ(state_.lost_chunks().size(), 1U);
+  const v1::LostChunk lost = state_.lost_chunks().begin()->second;
+  v1::MetadataCommand open;
+  open.mutable_replace_lost_chunk()->set_id(lost.id());
+  open.mutable_replace_lost_chunk()->set_schema_revision(
+      state_.FindCollection(CollectionId(collection_))->record.schema_revision());
+  const auto advance = [&](v1::LostChunk::Stage from) {
+    return Change([&](v1::LossChange& change) {
+      change.mutable_advance()->add_ids(lost.id());
+      change.mutable_advance()->set_from(from);
+    });
+  };
+  advance(v1::LostChunk::INDEXING);
+  EXPECT_EQ(state_.lost_chunks().at(lost.id()).stage(), v1::LostChunk::INDEXING) << "the lease may still hold";
+  Change([&](v1::LossChange& change) {
+    change.mutable_prepared()->set_id(lost.id());
+    change.mutable_prepared()->set_complete_ms(5);
+  });
+  advance(v1::LostChunk::INDEXING);
+  EXPECT_NE(Code(open), kOk);
+  EXPECT_NE(Code(StartCommand(collection_, "a", "s3")), kOk);
+  EXPECT_EQ(Change([](auto& change) { change.set_dismiss("s2"); }), kRefused);
+  advance(v1::LostChunk::CHECKING);
+  ASSERT_EQ(Code(open), kOk);
+  EXPECT_EQ(Chunk().shard(), "s1");
+  EXPECT_EQ(Chunk().copy_id(), Record(move_).source_copy());
+  EXPECT_GT(Chunk().token(), lost.hidden_token());
+  EXPECT_EQ(state_.losses().at("s2").complete_ms(), 5);
+  EXPECT_EQ(Change([](auto& change) { change.set_dismiss("s2"); }), kOk);
+}
 
 TEST_F(WayBackTest, GivesTheChunkBackToItsOldCopyWithAGreaterToken) {
   EXPECT_EQ(Wish(v1::Migration::ROLLBACK), kRefused) << "the window is not open yet";

@@ -133,3 +133,34 @@ def all_kinds_pause_resume_and_cancel(site: Site) -> None:
     wait_until(lambda: not cluster.ask("job", "list")["jobs"], "all have ended")
     assert list(cluster.mongo().shop.orders.index_information()) == ["_id_"]
     site.refused("no job 999", "job", "show", "999", "--dir", "cluster")
+
+
+def restores_and_index_builds_pause(site: Site) -> None:
+    cluster = Cluster(site, "--shards", "1", secured=False)
+    cluster.run("collection", "create", "shop.orders", "--chunks", "8")
+    cluster.fill("shop.orders", 20_000)
+    cluster.run("backup", "create", "saved")
+
+    def listed(kind: str) -> Any:
+        return wait_until(lambda: [one for one in cluster.ask("job", "list")["jobs"] if one["kind"] == kind], "it is listed")[0]
+
+    for name, verb in ("shop.first", "resume"), ("shop.second", "cancel"):
+        restore = site.spawn([str(site.terrane), "restore", "saved", "--only", "shop.orders", "--as", name, "--max-rate", "600KiB",
+                              "--dir", "cluster"], f"{verb}.log")
+        job = listed("RESTORE")
+        assert job["subject"] == name and cluster.ask("job", "pause", job["id"])["state"] == "PAUSED"
+        wait_until(lambda: "paused; " in (site.work / f"{verb}.log").read_text(), "the command pauses")
+        cluster.run("job", verb, job["id"])
+        assert (restore.wait() == 0) == (verb == "resume")
+    wait_until(lambda: sorted(cluster.mongo().shop.list_collection_names()) == ["first", "orders"], "the cancelled one is gone")
+
+    # The shard hears of the index only when it is paused already.
+    cluster.run("cluster", "kill", "s1-a")
+    build = site.spawn([str(site.terrane), "index", "create", "shop.orders", '{"n": 1}', "--dir", "cluster"], "index.log")
+    job = listed("INDEX_BUILD")
+    assert cluster.ask("job", "pause", job["id"])["state"] == "PAUSED"
+    cluster.run("cluster", "restart", "s1-a")
+    cluster.run("index", "create", "shop.first", '{"n": 1}')  # takes as long as the paused one would
+    assert job_of(cluster, job["id"])["state"] == "PAUSED"
+    cluster.run("job", "resume", job["id"])
+    assert build.wait() == 0 and "n_1" in cluster.mongo().shop.orders.index_information()

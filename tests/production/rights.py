@@ -25,7 +25,7 @@ ALLOWED = {
     "admin": {"admin"},
 }
 INTERNAL = ("Shard", "Raft", "Metadata/", "ChangeSources/", "Founding/", "NodeHeartbeats/", "NodeAddresses/", "WorkloadReports/",
-            "ProcessReports/")
+            "ProcessReports/", "MetadataCopies/")
 
 # The arguments name things that do not exist, so a command that is allowed changes little.
 IN_SHOP = {"collection": "shop.none"}
@@ -49,7 +49,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
     "read": [("Cluster/Status Cluster/ListShards Cluster/ListMigrations Cluster/ShowMigration Cluster/ListSettings "
               "Cluster/ListChunks Placement/GetPlan Placement/ExplainChunk Placement/ListHistory Placement/PlanArrival Changes/Read "
               "Jobs/List Nodes/List Nodes/GetPlan Nodes/ListHistory Workload/ListQueries Workload/ListQueryBlocks Workload/GetLoad "
-              "Diagnostics/SurveyReplicas Diagnostics/InspectProcess", {})],
+              "Diagnostics/SurveyReplicas Diagnostics/InspectProcess Losses/List", {})],
     "admin": [("Cluster/MoveChunk", IN_SHOP),
               ("Cluster/AbortMigration Cluster/DecideMigration Cluster/Verify Cluster/ChangeReplica Cluster/StepDown "
                "Cluster/ChangeMetadataNode Cluster/FinishUpgrade Cluster/UpgradeLibraries Cluster/PauseMigration "
@@ -60,6 +60,7 @@ GRPC: dict[str, list[tuple[str, dict[str, Any]]]] = {
                "BackupJobs/GetHistory BackupJobs/SaveChunks BackupJobs/SaveChanges BackupJobs/CheckFiles BackupJobs/LoadChunks "
                "BackupJobs/SupplyFile Backups/ReadChunks Backups/RestoreCollection Backups/RestoreUsers "
                "Jobs/MoveShard Jobs/Steer Jobs/ScheduleBackup Jobs/LeaseBackup Jobs/AskForBackup "
+               "Losses/ForceRollback Losses/Advance Losses/Dismiss Recovery/RebuildMetadata "
                "Collections/Step Collections/RenewStep Recovery/Inspect Recovery/Recover", {})],
 }
 # Names, and the value of their first field. They run in the database shop, unless they are only for admin.

@@ -34,6 +34,7 @@ import console
 import containers
 import database_users
 import dates
+import disaster_soak
 import downgrade
 import driver_details
 import dumps
@@ -66,6 +67,8 @@ import links
 import long_pipelines
 import long_snapshots
 import long_sorts
+import lost_metadata
+import lost_shards
 import mongo_monitoring
 import monitoring
 import new_volumes
@@ -265,6 +268,17 @@ TESTS: dict[str, Callable[[Site], None]] = {
     "RemovalOfAShardMakesNoSilentGap": scheduled_backups.removal_of_a_shard_makes_no_silent_gap,
     "ExportWorksWithoutTheMetadataService": recovery.exports_without_the_metadata_service,
     "BackupThatFollowsIsAJob": scheduled_backups.command_that_follows_is_a_job,
+    "LostShardIsRolledBackByForce": lost_shards.rollback_is_forced,
+    "LostShardOfAJobIsRolledBackByForce": lost_shards.job_is_rolled_back_by_force,
+    "LostShardKeepsValuesUnique": lost_shards.restore_keeps_values_unique,
+    "LostShardHasAllKindsOfCollections": lost_shards.restore_has_all_kinds_of_collections,
+    "LostShardsAreRestoredOneAfterTheOther": lost_shards.two_are_restored,
+    "LostShardsAreRestoredUnderTraffic": disaster_soak.shards_are_restored,
+    "LostMetadataKeepsTheCatalogAndTheUsers": lost_metadata.keeps_the_catalog_and_the_users,
+    "LostMetadataGoesWithAShard": lost_metadata.goes_with_a_shard,
+    "LostMetadataOfNodesIsRebuilt": lost_metadata.of_nodes_is_rebuilt_and_an_old_node_returns,
+    "LostMetadataIsRebuiltUnderTraffic": disaster_soak.metadata_is_rebuilt,
+    "JobsOfRestoresAndIndexesPause": jobs.restores_and_index_builds_pause,
     "MetricsCountAnOutage": alarms.metrics_count_an_outage,
     "LostRegionIsOneProblem": alarms.lost_region_is_one_problem,
     "StatusNamesFaultsAlsoWithoutAMajority": health_reports.status_names_faults_also_without_a_majority,

@@ -50,6 +50,7 @@ bool ResumesStatement(const Message& request) {
 // Also whether it looks for the cause.
 bool RecoversMetadata(const Message& request) {
   if (request.GetDescriptor() == v1::SurveyReplicasRequest::descriptor()) return true;
+  if (request.GetDescriptor() == v1::RebuildMetadataRequest::descriptor()) return true;
   const auto* const inspect = dynamic_cast<const v1::InspectGroupRequest*>(&request);
   const auto* const recover = dynamic_cast<const v1::RecoverGroupRequest*>(&request);
   return (inspect != nullptr && inspect->shard().empty()) || (recover != nullptr && recover->shard().empty());

@@ -9,6 +9,7 @@
 #include "terrane/v1/changes.pb.h"
 #include "terrane/v1/cluster.pb.h"
 #include "terrane/v1/diagnostics.pb.h"
+#include "terrane/v1/disasters.pb.h"
 #include "terrane/v1/jobs.pb.h"
 #include "terrane/v1/nodes.pb.h"
 #include "terrane/v1/placement.pb.h"
@@ -136,6 +137,9 @@ class Rules {
     Add<v1::RenewStepRequest>(action::kAll, Kind::kLook);
     Add<v1::CatalogStepRequest>(action::kAll, Kind::kCommand);
     Add<v1::RestoreCollectionRequest, v1::LoadChunksRequest, v1::RecoverGroupRequest>(action::kAll, Kind::kCommand);
+    Add<v1::RebuildMetadataRequest, v1::ForceRollbackRequest, v1::AdvanceLostChunksRequest, v1::DismissLossRequest>(
+        action::kAll, Kind::kCommand);
+    Add<v1::ListLossesRequest>(kSeesStatus, Kind::kLook, "", Need::Kind::kOne);
   }
 
   void AddPlacement() {

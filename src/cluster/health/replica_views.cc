@@ -86,18 +86,21 @@ std::string NextStepFor(std::span<const v1::ReplicaView> group) {
     if (view.answers() && !view.learner() && view.has_condition() && view.last() == 0) empty.push_back(view.endpoint());
   }
   const std::string recover = shard.empty() ? "terrane metadata recover" : "terrane shard recover " + shard;
+  const std::string last_resort =
+      shard.empty() ? "terrane metadata rebuild" : StrCat("terrane shard restore ", shard, " BACKUP");
   const auto voters = static_cast<size_t>(std::ranges::count(group, false, &v1::ReplicaView::learner));
   if (!empty.empty() && 2 * empty.size() >= voters) {
     return StrCat("No log is left at ", absl::StrJoin(empty, " and "),
                   ": the directories are new, or damaged data was set aside (*.damaged). Stop those processes and put "
                   "their data back. If it is lost for good: ",
-                  empty.size() == voters ? "restore a backup" : recover);
+                  empty.size() + missing.size() == voters ? last_resort : recover);
   }
   if (2 * (voters - missing.size() - empty.size()) > voters)
     return "Most of its members run, but have elected no leader. Check their disks, and the network between them";
   std::string start = StrCat(missing.size() == 1 ? "Start the process at " : "Start the processes at ",
                              absl::StrJoin(missing, " and "), ", or check the network");
-  if (std::ranges::none_of(group, &v1::ReplicaView::answers)) return start;
+  if (std::ranges::none_of(group, &v1::ReplicaView::answers))
+    return StrCat(start, ". If the disks are lost for good: ", last_resort);
   if (!empty.empty()) StrAppend(&start, ". Without a log, ", absl::StrJoin(empty, " and "), " cannot vote");
   return StrCat(start, ". If they are lost for good: ", recover);
 }

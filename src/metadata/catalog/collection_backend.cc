@@ -36,6 +36,7 @@ struct Told {
 migration::StepRequest DropStep(const State& state, const v1::Chunk& chunk) {
   v1::DropCopyStep step;
   step.mutable_entry()->set_retries_until_ms(state.former_collections().RetriesNeededUntil(chunk.collection_id()));
+  step.mutable_entry()->set_epoch(state.epoch());
   step.mutable_entry()->set_collection_id(chunk.collection_id());
   step.mutable_entry()->set_copy_id(chunk.copy_id());
   *step.mutable_entry()->mutable_range() = chunk.range();

@@ -15,6 +15,7 @@ inline v1::CreateChunkStep CreateStep(const v1::Collection& collection, const v1
   entry->set_token(chunk.token());
   entry->set_collection(collection.name());
   entry->set_shard_key(collection.shard_key());
+  entry->set_replaces(collection.replaces());
   // A collection that its writer or a restore creates is closed before any proxy has its routes.
   const bool closed = collection.write_gate().closed() &&
                       (collection.write_gate().covers_database() || !collection.write_gate().closed_by().empty());
@@ -43,6 +44,9 @@ inline v1::SetIndexesStep IndexesStep(const v1::Collection& collection, uint32_t
   set->set_copy_id(copy);
   set->set_schema_revision(collection.schema_revision());
   set->set_name_revision(collection.name_revision());
+  if (collection.name_revision() != 0 && collection.state() != v1::Collection::DROPPING)
+    set->set_name(collection.name());
+  step.set_paused(collection.paused_builds());
   *set->mutable_indexes() = collection.indexes();
   if (collection.has_options()) *set->mutable_options() = collection.options();
   if (collection.has_write_gate()) *set->mutable_write_gate() = collection.write_gate();

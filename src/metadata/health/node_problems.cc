@@ -69,8 +69,10 @@ std::string NodeProblems::Remedy(const NodeIndexes& nodes, const Outlooks& outlo
     return group.members.size() == 1 && is_theirs(group.members[0]);
   };
   if (std::ranges::any_of(survey_.snapshot.groups, is_alone))
-    return is_one ? "That has no other replica, so start it again with its directory"
-                  : "A shard has no other replica, so start them again with their directories";
+    return is_one ? "That has no other replica, so start it again with its directory. If that is lost: terrane shard "
+                    "restore"
+                  : "A shard has no other replica, so start them again with their directories. If those are lost: "
+                    "terrane shard restore";
   const auto has_no_leader = [&](const node_planner::Group& group) {
     return !group.has_leader && std::ranges::any_of(group.members, is_theirs);
   };

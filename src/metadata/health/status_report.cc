@@ -8,6 +8,7 @@
 #include "metadata/health/failed_proofs.h"
 #include "metadata/health/group_problems.h"
 #include "metadata/health/last_backup.h"
+#include "metadata/health/loss_report.h"
 #include "metadata/health/node_problems.h"
 #include "metadata/health/shard_warnings.h"
 #include "metadata/health/slow_moves.h"
@@ -106,10 +107,7 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
       if (entry != nullptr) WriteRangeText(entry->record, &active);
     }
     for (const auto& [name, shard] : state.removed_shards()) response.add_removed_shards(name);
-    if (!state.lost_chunks().empty()) {
-      response.add_problems(StrCat(state.lost_chunks().size(), " chunks of a removed shard wait for ",
-                                   state.lost_chunks().begin()->second.heir(), " to take them over"));
-    }
+    ReportLosses(state, &response);
     const WallTime wall = node.clock()->Wall();
     if (const std::optional<v1::LastBackup> backup = LastBackupOf(state, wall))
       *response.mutable_last_backup() = *backup;
@@ -137,7 +135,11 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
       }
     }
   });
-  if (response.shards().empty()) response.add_problems("no shard has registered: nothing can be stored");
+  if (response.shards().empty()) {
+    const absl::Status has_data = node.epoch_guard().CheckHasData();
+    response.add_problems(has_data.ok() ? "no shard has registered: nothing can be stored"
+                                        : std::string(MessageOf(has_data)));
+  }
   NodeProblems nodes(SurveyNodes(node), response.copies());
   CheckGroups(node, watch, pool, &nodes, &response);
   const balancer::Policy policy = PolicyOf(node);
@@ -150,6 +152,7 @@ v1::StatusResponse MakeStatusReport(Node& node, const migration::Coordinator& co
     response.set_documents(response.documents() + shard.statistics().documents());
     response.set_bytes(response.bytes() + shard.statistics().document_bytes());
   }
+  node.Read([&response](const State& state) { OfferOldCopies(state, &response); });
   nodes.AddTo(&response);
   response.mutable_warnings()->Add(planner_warnings.begin(), planner_warnings.end());
   CheckMoves(node, coordinator, &response);

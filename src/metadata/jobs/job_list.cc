@@ -26,7 +26,7 @@ namespace {
 
 using Info = v1::JobInfo;
 
-double PartOf(int64_t part, int64_t whole) {
+double ShareOfWork(int64_t part, int64_t whole) {
   return whole <= 0 ? 0 : std::clamp(static_cast<double>(part) / static_cast<double>(whole), 0.0, 1.0);
 }
 
@@ -81,6 +81,9 @@ class JobLister {
       for (const auto& [id, job] : state.jobs()) AddShardMove(state, job);
       for (const auto& [name, shard] : state.shards()) AddDrain(state, shard);
       for (const auto& [place, archive] : state.archives()) AddBackup(archive);
+      for (Info& restore : node_.restores().List(state)) {
+        if (Info* const info = Add(restore.id(), restore.kind(), restore.state())) *info = std::move(restore);
+      }
       for (const auto& [id, move] : state.migrations()) AddChunkMove(state, move);
       for (const State::CollectionEntry* const entry : state.CollectionsIn("")) {
         if (entry->record.has_resharding()) AddResharding(entry->record);
@@ -140,7 +143,7 @@ class JobLister {
                               goes_back ? " are back" : ""));
     // A switch takes about as long as copying a megabyte, and a rollback copies nothing.
     const auto work = [goes_back](int64_t chunks, int64_t bytes) { return (chunks << 20) + (goes_back ? 0 : bytes); };
-    info->set_done(1 - PartOf(work(steps.chunks_left, steps.bytes_left), work(job.chunks(), job.bytes())));
+    info->set_done(1 - ShareOfWork(work(steps.chunks_left, steps.bytes_left), work(job.chunks(), job.bytes())));
     info->set_seconds_left(SecondsLeftAt(info->done(), now_.count() - job.stage_since_ms()));
     for (const std::string& shard : job.targets()) NoteSilence(state, shard, info);
     NoteSilence(state, job.source(), info);
@@ -201,11 +204,12 @@ class JobLister {
   }
 
   void AddIndexBuild(const v1::Collection& collection, const v1::Index& index) {
-    const Info::State state = index.state() == v1::Index::BUILDING ? Info::RUNNING
-                              : index.state() == v1::Index::READY  ? Info::DONE
-                                                                   : Info::FAILED;
+    const Info::State state = index.state() == v1::Index::BUILDING
+                                  ? (collection.paused_builds() ? Info::PAUSED : Info::RUNNING)
+                              : index.state() == v1::Index::READY ? Info::DONE
+                                                                  : Info::FAILED;
     if (state == Info::DONE && request_.id().empty()) return;
-    Info* const info = Add(StrCat("index:", collection.id(), ".", index.id()), Info::INDEX_BUILD, state);
+    Info* const info = Add(StrCat(kIndexJobPrefix, collection.id(), ".", index.id()), Info::INDEX_BUILD, state);
     if (info == nullptr) return;
     info->set_collection(collection.name());
     info->set_index(index.name());
@@ -229,7 +233,7 @@ class JobLister {
     }
     const auto shard = std::ranges::find(drains_->shards(), info->shard(), &v1::ShardBalance::name);
     if (shard == drains_->shards().end()) return absl::OkStatus();
-    info->set_done(PartOf(shard->drain_bytes() - shard->bytes(), shard->drain_bytes()));
+    info->set_done(ShareOfWork(shard->drain_bytes() - shard->bytes(), shard->drain_bytes()));
     info->set_progress(StrCat(tools::Plural(shard->chunks(), "chunk"), " and ", FormatBytes(shard->bytes()), " left"));
     info->set_seconds_left(shard->drain_seconds_left());
     if (info->state() != Info::PAUSED) info->set_reason(shard->drain_waits());
@@ -239,7 +243,7 @@ class JobLister {
   void AddProgressOfChunk(Info* info) const {
     const std::optional<v1::MigrationProgress> progress = sources_.coordinator.Progress(moves_.at(info->id()));
     if (!progress) return;
-    info->set_done(PartOf(progress->bytes_copied(), progress->bytes_total()));
+    info->set_done(ShareOfWork(progress->bytes_copied(), progress->bytes_total()));
     info->set_progress(StrCat(FormatBytes(progress->bytes_copied()), " copied"));
     info->set_seconds_left(progress->seconds_left());
   }
@@ -248,7 +252,7 @@ class JobLister {
     const auto shown = ShowResharding(node_, sources_.backend.resharder(), info->collection(), deadline_);
     if (!shown.ok()) return;
     const v1::ReshardingProgress& progress = shown->resharding().progress();
-    info->set_done(PartOf(progress.documents(), progress.documents_total()));
+    info->set_done(ShareOfWork(progress.documents(), progress.documents_total()));
     info->set_progress(
         StrCat(FormatCount(progress.documents()), " of ", tools::Plural(progress.documents_total(), "document")));
     if (shown->resharding().stage() == v1::Resharding::COPYING)
@@ -263,7 +267,7 @@ class JobLister {
         ListIndexes(node_, sources_.backend.indexes(), request, deadline_).value_or(v1::ListIndexesResponse());
     for (const v1::IndexInfo& index : listed.indexes()) {
       if (index.index().name() != info->index() || index.index().state() != v1::Index::BUILDING) continue;
-      info->set_done(PartOf(index.documents_added(), index.documents()));
+      info->set_done(ShareOfWork(index.documents_added(), index.documents()));
       info->set_progress(
           StrCat(FormatCount(index.documents_added()), " of ", tools::Plural(index.documents(), "document")));
       info->set_seconds_left(static_cast<double>(index.left_ms()) / 1000);

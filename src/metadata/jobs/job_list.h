@@ -16,6 +16,7 @@ class Node;
 class Surveyor;
 
 inline constexpr std::string_view kDrainJobPrefix = "drain:";
+inline constexpr std::string_view kIndexJobPrefix = "index:";
 
 struct JobSources {
   Node& node;

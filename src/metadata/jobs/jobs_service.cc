@@ -169,21 +169,38 @@ class JobsService final : public v1::Jobs::CallbackService {
   absl::StatusOr<v1::JobInfo> SteerNow(const v1::SteerJobRequest& request, MonotonicTime deadline) {
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
     TERRANE_RETURN_IF_ERROR(node_.CheckLevel(kVersion03Level));
+    v1::ListJobsRequest list;
+    list.set_id(request.id());
+    if (request.id().starts_with(kRestoreJobPrefix)) {
+      TERRANE_RETURN_IF_ERROR(
+          node_.Read([&](const State& state) { return node_.restores().Steer(state, request.id(), request.wish()); }));
+      return Listed(list, deadline);
+    }
     v1::JobChange change;
+    const bool pauses_or_resumes = request.wish() == v1::PAUSE_JOB || request.wish() == v1::RESUME_JOB;
     if (uint64_t id = 0; absl::SimpleAtoi(request.id(), &id)) {
       change.mutable_steer()->set_id(id);
       change.mutable_steer()->set_wish(request.wish());
-    } else if (request.id().starts_with(kDrainJobPrefix) &&
-               (request.wish() == v1::PAUSE_JOB || request.wish() == v1::RESUME_JOB)) {
+    } else if (request.id().starts_with(kDrainJobPrefix) && pauses_or_resumes) {
       change.mutable_pause_drain()->set_shard(request.id().substr(kDrainJobPrefix.size()));
       change.mutable_pause_drain()->set_paused(request.wish() == v1::PAUSE_JOB);
+    } else if (uint32_t collection = 0;
+               request.id().starts_with(kIndexJobPrefix) && pauses_or_resumes &&
+               absl::SimpleAtoi(
+                   request.id().substr(kIndexJobPrefix.size(), request.id().find('.') - kIndexJobPrefix.size()),
+                   &collection)) {
+      change.mutable_pause_builds()->set_collection_id(collection);
+      change.mutable_pause_builds()->set_paused(request.wish() == v1::PAUSE_JOB);
     } else {
-      return InvalidArgument(
-          "id: expected the number of the move of a shard, backup:NUMBER, or drain:SHARD with PAUSE_JOB or RESUME_JOB");
+      return InvalidArgument("id: expected the number of the move of a shard, backup:NUMBER or restore:NUMBER; with ",
+                             "PAUSE_JOB or RESUME_JOB also drain:SHARD or index:NUMBER.NUMBER");
     }
-    v1::ListJobsRequest list;
-    list.set_id(change.has_steer() ? StrCat(change.steer().id()) : request.id());
+    if (change.has_steer()) list.set_id(StrCat(change.steer().id()));
     TERRANE_RETURN_IF_ERROR(Commit(std::move(change), request.request_id(), deadline).status());
+    return Listed(list, deadline);
+  }
+
+  absl::StatusOr<v1::JobInfo> Listed(const v1::ListJobsRequest& list, MonotonicTime deadline) const {
     TERRANE_ASSIGN_OR_RETURN(const v1::ListJobsResponse listed, ListJobs(sources_, list, deadline));
     return listed.jobs(0);
   }

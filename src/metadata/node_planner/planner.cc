@@ -342,7 +342,7 @@ class Planner {
       Do(Kind::kRemoveShard, index, NameOf(shard) + " is removed, because it has no chunks and no majority");
     } else {
       Wait(index, StrCat("has no majority, so it cannot be repaired. Start its nodes, or: terrane shard recover ",
-                         shard.shard));
+                         shard.shard, ". If no replica is left: terrane shard restore ", shard.shard, " BACKUP"));
     }
   }
 

@@ -78,6 +78,10 @@ class HeartbeatService final : public v1::NodeHeartbeats::CallbackService {
     TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
     const std::string cluster = node_.Read([](const State& state) { return state.cluster(); });
     if (cluster != request.cluster()) return Unavailable("this is cluster ", cluster, ", not ", request.cluster());
+    TERRANE_RETURN_IF_ERROR(node_.epoch_guard().CheckEpoch(request.epoch()));
+    // The planner of a service that has been replaced would take roles away.
+    TERRANE_RETURN_IF_ERROR(node_.epoch_guard().AwaitAnswersOfShards(deadline));
+    response->set_epoch(node_.Read([](const State& state) { return state.epoch(); }));
     if (const absl::Status level = node_.CheckLevel(kNodesLevel); !level.ok())
       return absl::UnimplementedError(level.message());
     TERRANE_ASSIGN_OR_RETURN(*response->mutable_node(), Register(request, deadline));

@@ -12,7 +12,6 @@
 #include "metadata/balancer/turns.h"
 #include "metadata/node.h"
 #include "metadata/placement/fold_steps.h"
-#include "metadata/placement/lost_chunks.h"
 #include "metadata/placement/spreading.h"
 #include "metadata/reshard/reshard_frontend.h"
 #include "metadata/state/global_indexes.h"
@@ -102,7 +101,7 @@ bool BalancerLoop::Round() {
   if (!node_.CheckLeader().ok()) return false;
   // An operator may be copying the disks, which must fit together.
   if (node_.Read([](const State& state) { return !state.Setting(kWriteLocksSetting).empty(); })) return false;
-  const bool replaces = ReplaceLostChunks(node_);
+  const bool replaces = lost_chunks_.Round();
   const SettingValues settings = node_.Read([](const State& state) { return state.settings(); });
   const bool works = PolicyOf(node_).Works(node_.clock()->Wall());
   const bool drains = node_.Read([](const State& state) {

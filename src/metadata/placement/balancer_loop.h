@@ -12,6 +12,7 @@
 #include "common/runtime/executor.h"
 #include "common/runtime/loop_thread.h"
 #include "metadata/balancer/batches.h"
+#include "metadata/placement/lost_chunks.h"
 #include "metadata/placement/survey.h"
 
 namespace terrane::metadata {
@@ -63,6 +64,7 @@ class BalancerLoop {
   absl::StatusOr<v1::Chunk> Unchanged(const Survey& survey, balancer::ChunkIndex index);
 
   Node& node_;
+  LostChunks lost_chunks_{&node_};
   ChunkFrontend& chunks_;
   Surveyor& surveyor_;
   // Used only by the thread:

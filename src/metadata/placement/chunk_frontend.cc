@@ -50,7 +50,10 @@ absl::Status CheckMayDecide(Node& node, const v1::DecideMigrationRequest& reques
     return FailedPrecondition(
         "shard ", shard, " does not answer, so the window stays as it is. Start its replicas (", MessageOf(status), ")",
         finishes ? StrCat(". The old copy may be the only one left; to drop it anyway: terrane move abort ", back.id())
-                 : "");
+        : shard == back.source() && node.CheckLevel(kVersion03Level).ok()
+            ? StrCat(". To go back without it, and lose its last writes: terrane move rollback ", request.id(),
+                     " --force")
+            : "");
   }
   return absl::OkStatus();
 }

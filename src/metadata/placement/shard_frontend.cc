@@ -15,6 +15,7 @@
 #include "metadata/node.h"
 #include "metadata/placement/plan_report.h"
 #include "metadata/shard_reports.h"
+#include "metadata/state/losses.h"
 
 namespace terrane::metadata {
 namespace {
@@ -97,20 +98,23 @@ absl::Status CheckNoMetadataNode(const Node& node, const v1::Shard& shard) {
 }
 
 absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& request, int64_t chunks) {
-  if (request.dead() && request.lose_chunks() == chunks) return absl::OkStatus();
+  if (request.dead() && (request.lose_chunks() == chunks || (request.restores() && request.lose_chunks() == 0)))
+    return absl::OkStatus();
   const std::string& name = request.shard();
   if (chunks == 0) {
     return FailedPrecondition("shard ", name, " does not answer. It has no chunks, so nothing is lost. Make sure that ",
                               "its processes are stopped for good, then: terrane shard remove ", name, " --dead");
   }
   const auto report = node.registry().Find(name);
-  std::string old_copies;
+  std::string other_ways;
   node.Read([&](const State& state) {
-    for (const auto& [id, move] : state.migrations()) {
-      if (move.target() != name ||
-          (move.stage() != v1::Migration::COMMITTED && move.stage() != v1::Migration::REVERSIBLE))
-        continue;
-      StrAppend(&old_copies, move.source(), " still has an older copy from move ", id,
+    const std::vector<uint64_t> moves = MovesWithOldCopies(state, name);
+    if (state.feature_level() >= kVersion03Level) {
+      if (!moves.empty()) other_ways = StrCat("Old copies of moves take over for ", moves.size(), " of them. ");
+      return StrAppend(&other_ways, "If you have a backup, use terrane shard restore instead. ");
+    }
+    for (const uint64_t id : moves) {
+      StrAppend(&other_ways, state.FindMigration(id)->source(), " still has an older copy from move ", id,
                 ", and would delete it; save its directory first. ");
     }
   });
@@ -119,10 +123,53 @@ absl::Status CheckConfirmed(const Node& node, const v1::RemoveShardRequest& requ
       report ? StrCat(" with ", report->statistics.documents(), " documents (",
                       FormatBytes(report->statistics.document_bytes()), ")")
              : "",
-      ". Removing it LOSES them: the chunks begin again, empty, on other shards. ", old_copies,
+      ". Removing it LOSES them: the chunks begin again, empty, on other shards. ", other_ways,
       "If one replica is left, use terrane ", "shard recover instead. If a process of ", name,
       " still runs, proxies with old routes can write to it, and those writes are lost too. Make sure that all are ",
       "stopped for good, then: terrane shard remove ", name, " --dead --lose-chunks ", chunks);
+}
+
+void AwaitHeirs(Node& node, MonotonicTime deadline) {
+  const auto opens = [](const auto& lost) { return lost.second.stage() == v1::LostChunk::OPENING; };
+  node.machine().WaitUntil(
+      std::min<MonotonicTime>(node.clock()->Now() + kTimeForHeirs, (node.clock()->Now() + deadline) / 2),
+      [&opens](const State& state) { return std::ranges::none_of(state.lost_chunks(), opens); });
+}
+
+// For a shard that is removed already, and whose chunks may wait for a restore.
+absl::StatusOr<v1::RemoveShardResponse> GiveUpChunks(Node& node, const v1::RemoveShardRequest& request,
+                                                     MonotonicTime deadline) {
+  const std::string& name = request.shard();
+  v1::RemoveShardResponse response;
+  response.set_lost_chunks(node.Read([&](const State& state) {
+    return std::ranges::count_if(state.lost_chunks(), [&](const auto& lost) {
+      return lost.second.stage() == v1::LostChunk::LOADING && ChunkOf(state, lost.second).shard() == name;
+    });
+  }));
+  if (response.lost_chunks() == 0 || (request.restores() && request.dead() && request.lose_chunks() == 0))
+    return v1::RemoveShardResponse();
+  if (!request.dead() || request.lose_chunks() < response.lost_chunks()) {
+    return FailedPrecondition(
+        Chunks(response.lost_chunks()), " of shard ", name, " wait for terrane shard restore. To ",
+        "LOSE their documents instead: terrane shard remove ", name, " --dead --lose-chunks ", response.lost_chunks());
+  }
+  v1::MetadataCommand command;
+  command.set_request_id(NewUniqueBytes());
+  command.mutable_change_loss()->set_give_up(name);
+  TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());
+  AwaitHeirs(node, deadline);
+  return response;
+}
+
+absl::StatusOr<std::vector<std::string>> HeirsFor(Node& node, const v1::RemoveShardRequest& request,
+                                                  MonotonicTime deadline) {
+  if (request.heirs().empty()) return ShardsForChunks(node, deadline, request.shard());
+  const std::set<std::string> heirs(request.heirs().begin(), request.heirs().end());
+  for (const std::string& heir : heirs) TERRANE_RETURN_IF_ERROR(CheckShardExists(node, heir));
+  for (const auto& [heir, status] : AskLeaders(node, heirs, deadline)) {
+    if (!status.ok()) return FailedPrecondition("shard ", heir, " does not answer, so it cannot take the chunks");
+  }
+  return std::vector(heirs.begin(), heirs.end());
 }
 
 // Asks the backups that lack changes of the shard for a round, and returns one of them. A dead command does not count.
@@ -216,7 +263,8 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
   TERRANE_RETURN_IF_ERROR(node.CheckLevel(kPlacementLevel));
   const std::string& name = request.shard();
   v1::RemoveShardResponse response;
-  if (node.Read([&](const State& state) { return state.IsRemoved(name); })) return response;
+  if (node.Read([&](const State& state) { return state.IsRemoved(name); }))
+    return GiveUpChunks(node, request, deadline);
   TERRANE_RETURN_IF_ERROR(CheckShardExists(node, name));
   v1::Shard shard;
   int64_t chunks = 0;
@@ -227,6 +275,8 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
   TERRANE_RETURN_IF_ERROR(CheckNoMetadataNode(node, shard));
   const absl::Status answer = AskLeaders(node, {name}, deadline).at(name);
   if (absl::IsCancelled(answer)) return Unavailable(MessageOf(answer));  // this node is shutting down
+  if (answer.ok() && request.restores() && request.lose_chunks() == 0 && chunks > 0)
+    return FailedPrecondition("shard ", name, " is not dead: it answers, and has ", Chunks(chunks));
   if (answer.ok() && chunks > 0) {
     return FailedPrecondition("shard ", name, request.dead() ? " is not dead, and" : "", " still has ", Chunks(chunks),
                               ". Move them away first: terrane shard drain ", name, " --wait");
@@ -243,14 +293,17 @@ absl::StatusOr<v1::RemoveShardResponse> RemoveShard(Node& node, const v1::Remove
     TERRANE_RETURN_IF_ERROR(CheckConfirmed(node, request, chunks));
     remove.set_dead(true);
     remove.set_lost_chunks(chunks);
-    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> heirs, ShardsForChunks(node, deadline, name));
+    TERRANE_ASSIGN_OR_RETURN(const std::vector<std::string> heirs, HeirsFor(node, request, deadline));
+    remove.set_restores(request.restores() &&
+                        (request.lose_chunks() == 0 ? chunks > 0 : node.CheckLevel(kVersion03Level).ok()));
     remove.mutable_heirs()->Add(heirs.begin(), heirs.end());
     response.set_lost_chunks(chunks);
   }
+  // Then only the old copies wait for the caller.
+  const bool gives_up = remove.restores() && request.lose_chunks() > 0;
   TERRANE_RETURN_IF_ERROR(node.Commit(std::move(command), deadline).status());
-  node.machine().WaitUntil(
-      std::min<MonotonicTime>(node.clock()->Now() + kTimeForHeirs, (node.clock()->Now() + deadline) / 2),
-      [](const State& state) { return state.lost_chunks().empty(); });
+  if (gives_up) TERRANE_RETURN_IF_ERROR(GiveUpChunks(node, request, deadline).status());
+  AwaitHeirs(node, deadline);
   return response;
 }
 

@@ -30,6 +30,7 @@ v1::Catalog CatalogOf(const State& state) {
   for (const auto& [name, user] : state.users()) *catalog.add_users() = user;
   for (const auto& [name, shard] : state.shards()) catalog.add_shards(name);
   for (const auto& [name, role] : state.roles()) *catalog.add_roles() = role;
+  for (const auto& [shard, loss] : state.losses()) *catalog.add_losses() = loss;
   catalog.mutable_settings()->insert(state.settings().begin(), state.settings().end());
   catalog.mutable_settings()->erase(kLastBackupSetting);
   return catalog;

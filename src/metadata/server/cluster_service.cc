@@ -35,6 +35,7 @@
 #include "metadata/nodes/nodes_service.h"
 #include "metadata/placement/chunk_frontend.h"
 #include "metadata/placement/copies.h"
+#include "metadata/placement/loss_service.h"
 #include "metadata/replica_frontend.h"
 #include "metadata/reshard/reshard_frontend.h"
 #include "metadata/server/catalog_service.h"
@@ -176,8 +177,12 @@ class CollectionsService final : public v1::Collections::CallbackService {
   }
   // On no worker, so that busy ones end no lease.
   grpc::ServerUnaryReactor* RenewStep(grpc::CallbackServerContext* context, const v1::RenewStepRequest* request,
-                                      v1::RenewStepResponse*) override {
-    return rpc::RunBlocking(context, nullptr, [=, this](const rpc::Call&) { return steps_.Renew(request->step()); });
+                                      v1::RenewStepResponse* response) override {
+    return rpc::RunBlocking(context, nullptr, [=, this](const rpc::Call&) {
+      TERRANE_RETURN_IF_ERROR(steps_.Renew(request->step()));
+      *response = node_.Read([&](const State& state) { return node_.restores().Hear(state, *request); });
+      return absl::OkStatus();
+    });
   }
 
  private:
@@ -459,11 +464,12 @@ class ClusterService::Impl {
         catalog_(MakeCatalogService(node, backend, old_disk, &executor_)),
         nodes_(MakeNodesService(node, &node_loop_, &executor_)),
         jobs_(MakeJobsService({*node, *coordinator, *backend, surveyor_}, &job_loop_, &executor_)),
+        losses_(MakeLossService(node, &balancer_, &executor_)),
         heartbeats_(MakeHeartbeatService(node, &node_loop_, &beats_)),
         workload_(node, &executor_) {}
   std::vector<grpc::Service*> services() {
-    return {&collections_,  &cluster_,    placement_.get(), users_.get(),
-            catalog_.get(), nodes_.get(), jobs_.get(),      workload_.service()};
+    return {&collections_, &cluster_,   placement_.get(), users_.get(),       catalog_.get(),
+            nodes_.get(),  jobs_.get(), losses_.get(),    workload_.service()};
   }
   std::vector<grpc::Service*> inner_services() { return {heartbeats_.get(), workload_.reports()}; }
   void Start() {
@@ -476,6 +482,8 @@ class ClusterService::Impl {
   void WriteMetrics(metrics::Page* page) {
     const v1::StatusResponse status = cluster_.Report(nullptr);
     page->Gauge("terrane_cluster_problems", "Problems that terrane status reports.", {}, status.problems_size());
+    page->Gauge("terrane_cluster_losses", "Shards with which data was lost, until an operator dismisses that.", {},
+                status.losses_size());
     page->Gauge("terrane_cluster_warnings", "Warnings that terrane status reports.", {}, status.warnings_size());
     page->Gauge("terrane_cluster_unavailable_chunks", "Chunks whose shard has no leader that reports.", {},
                 UnavailableChunks(node_, status));
@@ -514,6 +522,7 @@ class ClusterService::Impl {
   const std::unique_ptr<grpc::Service> catalog_;
   const std::unique_ptr<grpc::Service> nodes_;
   const std::unique_ptr<grpc::Service> jobs_;
+  const std::unique_ptr<grpc::Service> losses_;
   const std::unique_ptr<grpc::Service> heartbeats_;
   WorkloadService workload_;
 };

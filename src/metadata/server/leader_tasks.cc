@@ -35,6 +35,10 @@ void LeaderTasks::OnApplied(const std::vector<Applied>& applied) {
   std::vector<uint32_t> collections;
   bool settings = false;
   for (const Applied& one : applied) {
+    if (const std::optional<Term> term = one.rebuilt ? term_ : std::nullopt) {
+      OnLeaderStop(*term);
+      OnLeaderStart(*term);
+    }
     migrations.insert(migrations.end(), one.migrations.begin(), one.migrations.end());
     collections.insert(collections.end(), one.collections.begin(), one.collections.end());
     settings |= one.settings;
@@ -85,9 +89,11 @@ void LeaderTasks::NameCluster(Term term) {
 
 void LeaderTasks::OnLeaderStart(Term term) {
   LogInfo("metadata", "became the leader", {{"term", term}});
+  term_ = term;
   if (node_.options().before_leading) node_.options().before_leading();
   HybridClock& hybrid = node_.command_times().clock();
   node_.Read([&](const State& state) {
+    hybrid.ObserveOwn(std::max(state.names_known_after(), state.catalog_history().known_after()));
     if (!state.name_changes().empty()) hybrid.ObserveOwn(state.name_changes().back().hybrid_time());
     if (const auto& catalog = state.catalog_history().changes(); !catalog.empty())
       hybrid.ObserveOwn(catalog.back().hybrid_time());
@@ -103,7 +109,7 @@ void LeaderTasks::OnLeaderStart(Term term) {
   node_.registry().Clear();
   node_.node_registry().Clear();
   if (node_.Read([](const State& state) { return state.cluster().empty(); })) {
-    BeginCluster(term);
+    if (!node_.options().is_for_rebuild) BeginCluster(term);
   } else if (node_.options().first_admin && node_.Read([](const State& state) { return state.users().empty(); })) {
     if (node_.options().users_like_mongod) {
       CreateFirstAdmin(node_, term, [] {});
@@ -113,12 +119,14 @@ void LeaderTasks::OnLeaderStart(Term term) {
     }
   }
   if (old_disk_ != nullptr) old_disk_->StartLeading();
+  if (epochs_ != nullptr) epochs_->Poke();
   coordinator_.StartLeading(term);
   backend_.StartLeading(term);
 }
 
 void LeaderTasks::OnLeaderStop(Term term) {
   LogInfo("metadata", "no longer the leader", {{"term", term}});
+  term_.reset();
   coordinator_.StopLeading();
   backend_.StopLeading();
   node_.registry().Clear();

@@ -5,6 +5,7 @@
 #include "metadata/catalog/collection_backend.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
+#include "metadata/rebuild/epoch_watch.h"
 #include "metadata/server/metadata_service.h"
 #include "migration/coordinator.h"
 
@@ -14,13 +15,14 @@ class LeaderTasks : public StateListener {
  public:
   // All must outlive this object. `cluster` is the id for a new cluster; empty: a random one.
   LeaderTasks(Node* node, migration::Coordinator* coordinator, CollectionBackend* backend, MetadataService* service,
-              std::string cluster, OldDiskCheck* old_disk = nullptr)
+              std::string cluster, OldDiskCheck* old_disk = nullptr, EpochWatch* epochs = nullptr)
       : node_(*node),
         coordinator_(*coordinator),
         backend_(*backend),
         service_(*service),
         cluster_(std::move(cluster)),
-        old_disk_(old_disk) {}
+        old_disk_(old_disk),
+        epochs_(epochs) {}
 
   void OnApplied(const std::vector<Applied>& applied) override;
   void OnLeaderStart(Term term) override;
@@ -36,7 +38,9 @@ class LeaderTasks : public StateListener {
   CollectionBackend& backend_;
   MetadataService& service_;
   const std::string cluster_;
-  OldDiskCheck* const old_disk_;  // may be null
+  OldDiskCheck* const old_disk_;  // this field and the next may be null
+  EpochWatch* const epochs_;
+  std::optional<Term> term_;  // in which this node leads
 };
 
 }  // namespace terrane::metadata

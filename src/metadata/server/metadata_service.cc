@@ -19,6 +19,7 @@
 #include "metadata/server/find_shard.h"
 #include "metadata/server/question_relay.h"
 #include "metadata/shard_claims.h"
+#include "metadata/state/losses.h"
 #include "net/rpc/stream.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/metadata.stubs.h"
@@ -190,7 +191,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
             return stream->Finish(status);
           }
           const v1::ProxyInfo proxy = DescribeProxy(endpoint, level, ReachablePeer(node_, peer), icu);
-          if (auto status = MayHaveRoutes(proxy.feature_level()); !status.ok()) return stream->Finish(status);
+          if (auto status = MayHaveRoutes(proxy.feature_level(), from); !status.ok()) return stream->Finish(status);
           auto watcher = std::make_shared<Watcher>(
               std::move(stream), in_parts, &watch_executor_,
               [this] {
@@ -283,7 +284,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
       const MonotonicTime deadline = call.DeadlineOr(kMetadataDeadline);
       TERRANE_RETURN_IF_ERROR(node_.Barrier(deadline));
-      TERRANE_RETURN_IF_ERROR(MayHaveRoutes(request->feature_level()));
+      TERRANE_RETURN_IF_ERROR(MayHaveRoutes(request->feature_level(), Revision(request->known_revision())));
       const Revision least(request->min_revision());
       if (!node_.machine().WaitUntil(deadline, [least](const State& state) { return state.revision() >= least; })) {
         return Unavailable("this node has not reached revision ", least.value(), " yet");
@@ -306,6 +307,7 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
       if (!cluster.empty() && !request->cluster().empty() && request->cluster() != cluster)
         return FailedPrecondition("this is cluster ", cluster, ", not ", request->cluster());
       TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kMetadataDeadline)));
+      TERRANE_RETURN_IF_ERROR(node_.epoch_guard().CheckEpoch(request->epoch()));
       return node_.Read([&](const State& state) -> absl::Status {
         response->set_dead_below(state.dead_below());
         if (request->id() < state.dead_below()) return absl::OkStatus();
@@ -326,6 +328,9 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
                                       v1::FindShardResponse* response) override {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
       TERRANE_RETURN_IF_ERROR(node_.Barrier(call.DeadlineOr(kMetadataDeadline)));
+      TERRANE_RETURN_IF_ERROR(node_.epoch_guard().CheckEpoch(request->epoch()));
+      // Otherwise each collection would count as dropped.
+      if (node_.Read([](const State& state) { return state.IsBlank(); })) return Unavailable("no shard has registered");
       TERRANE_ASSIGN_OR_RETURN(*response, node_.Read([&](const State& state) { return FindShardIn(state, *request); }));
       for (const std::string& endpoint : node_.Endpoints(response->route().shard())) response->add_endpoints(endpoint);
       return absl::OkStatus();
@@ -343,6 +348,8 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         return FailedPrecondition("shard ", request->shard(), " belongs to cluster ", request->cluster(),
                                   "; this is cluster ", cluster);
       }
+      TERRANE_RETURN_IF_ERROR(
+          CheckShardsView(request->epoch(), request->copy_revision(), request->cluster(), request->replicas()));
       TERRANE_RETURN_IF_ERROR(CheckNotRemoved(request->shard()));
       response->set_bound_certificates(
           node_.Read([](const State& state) { return state.Setting(kCertificatesSetting) == kBoundCertificates; }));
@@ -385,6 +392,8 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
                                            v1::ShardHeartbeatResponse* response) override {
     return rpc::RunBlocking(context, &executor_, [=, this](const rpc::Call& call) -> absl::Status {
       TERRANE_RETURN_IF_ERROR(node_.CheckLeader());
+      TERRANE_RETURN_IF_ERROR(
+          CheckShardsView(request->epoch(), request->copy_revision(), request->cluster(), request->replicas()));
       const auto find = [&](const State& state) -> std::optional<v1::Shard> {
         const v1::Shard* known = state.FindShard(request->shard());
         return known == nullptr ? std::nullopt : std::optional(*known);
@@ -419,8 +428,11 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
         *event.add_shards() = *std::move(shard);
         node_.machine().PublishVolatile(std::move(event));
       }
+      // A later leader may have forced a rollback.
+      const bool leads = node_.Barrier(call.DeadlineOr(kMetadataDeadline)).ok();
       response->set_wall_ms(node_.clock()->Wall().count());
       node_.Read([&](const State& state) {
+        response->set_renews_leases(leads && !HasMissedForcedRollback(state, request->shard()));
         response->set_dead_below(state.dead_below());
         response->set_archived_ms(ArchivedByAll(state.archives()));
         response->set_feature_level(state.feature_level());
@@ -472,8 +484,24 @@ class MetadataService::Impl final : public v1::Metadata::CallbackService {
     return node_.Commit(std::move(command), deadline).status();
   }
 
+  // A service without data must not answer for one that had it.
+  absl::Status CheckShardsView(uint32_t epoch, uint64_t copy_revision, const std::string& cluster,
+                               const google::protobuf::RepeatedPtrField<v1::ShardReplica>& replicas) {
+    if (node_.Read([&](const State& state) { return !cluster.empty() && cluster != state.cluster(); }))
+      return node_.epoch_guard().CheckEpoch(0);
+    std::vector<std::string> endpoints;
+    for (const v1::ShardReplica& replica : replicas) endpoints.push_back(replica.endpoint());
+    if (copy_revision > 0 && !cluster.empty()) node_.epoch_guard().NoteFormerClient(endpoints);
+    return node_.epoch_guard().CheckEpoch(epoch);
+  }
+
   // A proxy with routes but without the users would let all clients in.
-  absl::Status MayHaveRoutes(uint32_t level_of_proxy) const {
+  absl::Status MayHaveRoutes(uint32_t level_of_proxy, Revision known) {
+    EpochGuard& guard = node_.epoch_guard();
+    if (node_.Read([known](const State& state) { return known > state.revision() && !state.cluster().empty(); }))
+      guard.NoteFormerClient();
+    TERRANE_RETURN_IF_ERROR(guard.AwaitAnswersOfShards(node_.clock()->Now() + kMetadataDeadline));
+    TERRANE_RETURN_IF_ERROR(guard.CheckEpoch(EpochOf(known.value())));
     return node_.Read([&](const State& state) -> absl::Status {
       if (node_.options().first_admin && state.cluster().empty())
         return Unavailable("the cluster is creating its first administrator");

@@ -15,6 +15,8 @@
 #include "common/runtime/logging.h"
 #include "metadata/node.h"
 #include "metadata/old_disk.h"
+#include "metadata/rebuild/copy_service.h"
+#include "metadata/rebuild/rebuild.h"
 #include "metadata/server/change_source_service.h"
 #include "metadata/server/cluster_service.h"
 #include "metadata/server/leader_tasks.h"
@@ -44,6 +46,12 @@ constexpr std::string_view kGroup = "meta";
 // replicated state contains it.
 constexpr std::string_view kUnnamedCluster = "unnamed";
 constexpr std::chrono::milliseconds kGrace(500);
+
+void EndReplaced(uint32_t /*epoch*/) {
+  EndRefused("metadata", "this node must not serve",
+             FailedPrecondition("the shards follow a metadata service that was rebuilt. To add this node to that one, ",
+                                "start it with an empty directory and --join"));
+}
 
 class Server final : public MetadataServer {
  public:
@@ -76,12 +84,14 @@ class Server final : public MetadataServer {
     TERRANE_RETURN_IF_ERROR(Listen());
     if (options_.listener == nullptr) LinkClock();  // in a node, the proxy has the link
     cluster_service_->Start();
-    return absl::OkStatus();
+    epochs_->Start();
+    return options_.rebuilt ? InstallRebuiltState(*node_, *options_.rebuilt) : absl::OkStatus();
   }
 
   std::string address() const override { return server_->address(); }
   replication::ReplicatedLog& log() override { return *log_; }
   bool IsAlone() const override { return log_->Members().size() == 1; }
+  void NoteEpoch(uint32_t epoch) override { epochs_->Note(epoch); }
   bool StopAndAskIfUsed() override {
     const bool knows_its_log = node_->Barrier(Clock::System()->Now() + std::chrono::seconds(10)).ok();
     Stop();
@@ -106,6 +116,7 @@ class Server final : public MetadataServer {
       if (server_) server_->Shutdown(kGrace);
     });
     if (old_disk_) old_disk_->Stop();
+    if (epochs_) epochs_->Stop();
     if (coordinator_) coordinator_->Stop();
     if (backend_) backend_->Stop();
     if (log_) log_->Stop();
@@ -117,6 +128,7 @@ class Server final : public MetadataServer {
     refuse.join();
     if (options_.peers != nullptr) options_.peers->Remove(std::string(kGroup));
     change_workers_.Stop();
+    copy_workers_.Stop();
     if (metadata_service_) metadata_service_->Stop();
     if (cluster_service_) cluster_service_->Stop();
     shards_.reset();
@@ -131,15 +143,18 @@ class Server final : public MetadataServer {
   }
 
   void Assemble() {
-    node_ = std::make_unique<Node>(Node::Options{.replica = options_.replica,
-                                                 .feature_level = options_.feature_level,
-                                                 .first_admin = options_.first_admin,
-                                                 .users_like_mongod = options_.users_like_mongod,
-                                                 .balances_new_cluster = options_.balances_new_cluster,
-                                                 .expects_shard = options_.expects_shard,
-                                                 .hybrid_clock = &hybrid_,
-                                                 .before_leading = [this] { clock_.AwaitFirstAnswer(); }},
-                                   machine_.get());
+    node_ =
+        std::make_unique<Node>(Node::Options{.replica = options_.replica,
+                                             .feature_level = options_.feature_level,
+                                             .first_admin = options_.first_admin,
+                                             .users_like_mongod = options_.users_like_mongod,
+                                             .balances_new_cluster = options_.balances_new_cluster,
+                                             .expects_shard = options_.expects_shard,
+                                             .hybrid_clock = &hybrid_,
+                                             .before_leading = [this] { clock_.AwaitFirstAnswer(); },
+                                             .on_replaced = options_.on_replaced ? options_.on_replaced : EndReplaced,
+                                             .is_for_rebuild = options_.rebuilt.has_value()},
+                               machine_.get());
     shards_ = migration::MakeRpcShardGateway(
         &pool_, [this](const std::string& shard) { return node_->Endpoints(shard); },
         [this](const std::string& shard) {
@@ -157,8 +172,10 @@ class Server final : public MetadataServer {
     });
     cluster_service_ =
         std::make_unique<ClusterService>(node_.get(), coordinator_.get(), backend_.get(), old_disk_.get(), &pool_);
+    epochs_ = std::make_unique<EpochWatch>(node_.get(), &pool_);
+    copies_ = MakeCopyService(node_.get(), &pool_, &copy_workers_);
     tasks_ = std::make_unique<LeaderTasks>(node_.get(), coordinator_.get(), backend_.get(), metadata_service_.get(),
-                                           options_.cluster, old_disk_.get());
+                                           options_.cluster, old_disk_.get(), epochs_.get());
     change_sources_ = MakeChangeSourceService(node_.get(), &change_workers_);
     machine_->SetListener(tasks_.get());
   }
@@ -174,6 +191,9 @@ class Server final : public MetadataServer {
     log.feature_level = options_.feature_level;
     log.timeouts = options_.timeouts;
     log.why_set_aside = options_.damage;
+    log.epoch = [this, founded = options_.rebuilt ? EpochOf(options_.rebuilt->revision()) : 0] {
+      return std::max(founded, machine_->epoch());
+    };
     replication::FitToDisk(&log);
     log.describe = [this](v1::ReplicaCondition* condition) { rpc::DescribeMachine(&hybrid_, condition); };
     transport_ = replication::MakeGrpcTransport({.identity = log.identity,
@@ -200,7 +220,7 @@ class Server final : public MetadataServer {
   }
 
   absl::Status Listen() {
-    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get()};
+    std::vector<grpc::Service*> services = {metadata_service_->service(), change_sources_.get(), copies_.get()};
     for (grpc::Service* service : cluster_service_->inner_services()) services.push_back(service);
     for (grpc::Service* service : cluster_service_->services()) services.push_back(service);
     if (options_.listener == nullptr) {
@@ -263,6 +283,9 @@ class Server final : public MetadataServer {
   Executor change_workers_{"changes", 2};
   std::unique_ptr<grpc::Service> change_sources_;
   std::unique_ptr<grpc::Service> process_reports_;
+  Executor copy_workers_{"copies", 2};
+  std::unique_ptr<grpc::Service> copies_;
+  std::unique_ptr<EpochWatch> epochs_;
   std::unique_ptr<LeaderTasks> tasks_;
   std::unique_ptr<replication::GrpcTransport> transport_;
   std::unique_ptr<replication::ReplicatedLog> log_;

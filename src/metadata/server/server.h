@@ -54,6 +54,11 @@ struct MetadataServerOptions {
   std::function<void()> start_again;
   // Starts the process again, for a group that an operator lets continue from this node. Null: that is refused.
   std::function<void()> start_alone;
+  // The shards follow a rebuilt service of this epoch. The function must have this server stopped, on another thread. Null: the
+  // process ends.
+  std::function<void(uint32_t)> on_replaced;
+  // It founds a group with this state (metadata/rebuild/rebuild.h). The directory must be empty.
+  std::optional<v1::MetadataState> rebuilt;
 };
 
 // Thread-safe.
@@ -74,6 +79,8 @@ class MetadataServer {
   virtual replication::ReplicatedLog& log() = 0;
   // Whether the service has no other node.
   virtual bool IsAlone() const = 0;
+  // The process knows of a service with this epoch. If that replaces this one, `on_replaced` follows. Does not block.
+  virtual void NoteEpoch(uint32_t epoch) = 0;
   // False only if no client has ever created a collection or a user. It stops, so that none can do so afterwards.
   virtual bool StopAndAskIfUsed() = 0;
   // Transfers the leadership, refuses new requests and stops the log. Blocks. May be called twice.

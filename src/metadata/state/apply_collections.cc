@@ -63,7 +63,7 @@ State::CollectionEntry& Transition::AddCollection(const std::string& name, const
       chunk.mutable_range()->set_unbounded(true);
     }
     chunk.set_copy_id(state_.next_copy_id_++);
-    chunk.set_token(1);
+    chunk.set_token(FirstOfEpoch(state_.epoch()));
     chunk.set_shard(shards[i % shards.size()]);
     chunk.set_cut_ms(PlacementTime());
     CountChunks(chunk.shard(), 1);
@@ -253,7 +253,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::SplitChunk& command) {
     return Refuse(absl::StatusCode::kInvalidArgument, v1::ErrorDetail::UNKNOWN,
                   StrCat("the split point does not lie inside of chunk ", range.ToString()));
   }
-  if (state_.IsRemoved(chunk->shard())) return LiveShard(chunk->shard()).status();
+  TERRANE_RETURN_IF_ERROR(CheckHasOwner(*chunk));
   Change();
   CountChunks(chunk->shard(), 1);
   chunk->set_cut_ms(PlacementTime());

@@ -23,6 +23,7 @@ void Transition::FitIndexes() {
     const auto entry = state_.collections_.find(id);
     if (entry == state_.collections_.end() || entry->second.record.state() == v1::Collection::DROPPING) continue;
     v1::Collection& record = entry->second.record;
+    if (!std::ranges::contains(record.indexes(), v1::Index::BUILDING, &v1::Index::state)) record.clear_paused_builds();
     if (!FitGlobalIndexes(&record, entry->second.chunks.size() == 1)) continue;
     TellSchema(&record);
     if (out_.result.collection().id() == id) *out_.result.mutable_collection() = record;

@@ -113,6 +113,17 @@ class Transition::Jobs {
     });
   }
 
+  absl::Status PauseBuilds(const v1::JobChange::PauseBuilds& pause) {
+    const auto entry = state_.collections_.find(pause.collection_id());
+    if (entry == state_.collections_.end() ||
+        !std::ranges::contains(entry->second.record.indexes(), v1::Index::BUILDING, &v1::Index::state))
+      return Refuse("no index of that collection is being built");
+    transition_.Change();
+    entry->second.record.set_paused_builds(pause.paused());
+    transition_.out_.collections.push_back(pause.collection_id());
+    return absl::OkStatus();
+  }
+
  private:
   template <typename... Parts>
   absl::Status Refuse(const Parts&... parts) {
@@ -205,6 +216,8 @@ absl::Status Transition::Apply(const v1::JobChange& change) {
       return Jobs(this).Advance(change.advance());
     case v1::JobChange::kPauseDrain:
       return Jobs(this).PauseDrain(change.pause_drain());
+    case v1::JobChange::kPauseBuilds:
+      return Jobs(this).PauseBuilds(change.pause_builds());
     case v1::JobChange::CHANGE_NOT_SET:
       break;
   }

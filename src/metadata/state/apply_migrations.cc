@@ -64,7 +64,7 @@ void Transition::Abort(v1::Migration* record, const std::string& why) {
 }
 
 absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& target, uint64_t job) {
-  if (state_.IsRemoved(chunk.shard())) return LiveShard(chunk.shard()).status();
+  TERRANE_RETURN_IF_ERROR(CheckHasOwner(chunk));
   TERRANE_ASSIGN_OR_RETURN(const v1::Shard* const shard, LiveShard(target));
   if (shard->has_drain() && (job == 0 || shard->drain().job() != job)) {
     return Refuse(
@@ -76,7 +76,8 @@ absl::Status Transition::CheckTarget(const v1::Chunk& chunk, const std::string& 
     // That shard may still have a fence or an import for these keys.
     if (!earlier.chunk_freed() || migration::IsEnded(migration::StageOf(earlier)) ||
         earlier.collection_id() != chunk.collection_id() || !migration::FromProto(earlier.range()).Overlaps(range) ||
-        target != (earlier.stage() == v1::Migration::ABORTING ? earlier.target() : earlier.source()))
+        target !=
+            (earlier.stage() == v1::Migration::ABORTING && !earlier.forced() ? earlier.target() : earlier.source()))
       continue;
     return RefuseMigration(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::MIGRATION_CONFLICT, earlier,
                            StrCat("shard ", target, " has not yet confirmed the end of move ", id));
@@ -160,6 +161,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::StartMigration& comman
   v1::Migration& record = AddMigration(chunk, command.target(), state_.next_copy_id_++);
   if (command.max_pause_ms() != 0) record.set_max_pause_ms(command.max_pause_ms());
   record.set_reversible_ms(command.reversible_ms());
+  record.set_leased(command.reversible_ms() > 0 && state_.feature_level() >= kVersion03Level);
   record.set_mirror_ms(command.mirror_ms());
   record.set_cause(command.cause());
   record.set_pins(command.pins());

@@ -57,7 +57,7 @@ void Transition::FollowPartner(const v1::Migration& record) {
   v1::Chunk* const left = FindExact(record.collection_id(), (is_left ? record : *partner).range());
   const v1::Chunk* const right = FindExact(record.collection_id(), (is_left ? *partner : record).range());
   if (left != nullptr && right != nullptr && left->copy_id() == right->copy_id() && left->migration_id() == 0 &&
-      right->migration_id() == 0 && !state_.IsRemoved(left->shard()) &&
+      right->migration_id() == 0 && !state_.IsLost(*left) && !state_.IsLost(*right) &&
       state_.collections_[record.collection_id()].record.state() == v1::Collection::READY)
     Join(left);
 }
@@ -73,7 +73,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::MergeChunks& command) 
   }
   TERRANE_RETURN_IF_ERROR(RefuseWhileResharded(entry->record, "merge its chunks"));
   for (const v1::Chunk* const chunk : {left, right}) {
-    if (state_.IsRemoved(chunk->shard())) return LiveShard(chunk->shard()).status();
+    TERRANE_RETURN_IF_ERROR(CheckHasOwner(*chunk));
     if (chunk->pinned() && !command.cause().empty())
       return Refuse(absl::StatusCode::kFailedPrecondition, v1::ErrorDetail::UNKNOWN, "a chunk is pinned");
     if (chunk->migration_id() == 0) continue;

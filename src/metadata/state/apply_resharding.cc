@@ -156,7 +156,9 @@ absl::Status Transition::CheckMayReshard(const v1::Collection& collection, const
   if (std::ranges::any_of(collection.indexes(), IsVariant))
     return refuse(
         StrCat("terrane upgrade libraries is rebuilding indexes of ", collection.name(), "; finish it first"));
-  if (!state_.lost_chunks_.empty()) return refuse("the chunks of a dead shard are being replaced; try again soon");
+  // The restore of a shard may need a resharding.
+  if (!state_.lost_chunks_.empty() && wanted.step() == 0)
+    return refuse("the chunks of a dead shard are being replaced; try again soon");
   for (const auto& [id, move] : state_.migrations_) {
     if (move.collection_id() != collection.id() || move.reversible_ms() == 0 ||
         migration::IsEnded(migration::StageOf(move)))

@@ -151,6 +151,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
     const uint32_t replacement = entry.chunks.begin()->second.shard() == name ? ReplacementOf(id) : 0;
     if (replacement != 0) Drop(replacement);
   }
+  TakeOldCopiesOf(command);
   for (auto& [id, record] : state_.migrations_) {
     if (!TakesPart(record, name)) continue;
     if (migration::BeforeCommit(migration::StageOf(record))) Abort(&record, StrCat("shard ", name, " was removed"));
@@ -162,56 +163,6 @@ absl::Status Transition::Apply(const v1::MetadataCommand::RemoveShard& command) 
   state_.shards_.erase(name);
   out_.delta.add_removed_shards(name);
   state_.former_collections_.NoteRemoval(command, Change(), now_ms_, &out_.delta);
-  return absl::OkStatus();
-}
-
-void Transition::LoseChunks(const v1::MetadataCommand::RemoveShard& command) {
-  std::vector<v1::LostChunk> lost;
-  std::erase_if(state_.lost_chunks_, [&](const auto& earlier) {
-    if (earlier.second.heir() == command.name()) lost.push_back(earlier.second);
-    return earlier.second.heir() == command.name();
-  });
-  for (const auto& [id, entry] : state_.collections_) {
-    if (entry.record.state() == v1::Collection::DROPPING) continue;
-    for (const auto& [min, chunk] : entry.chunks) {
-      if (chunk.shard() != command.name()) continue;
-      lost.emplace_back().set_collection_id(id);
-      lost.back().set_min(min);
-    }
-  }
-  int turn = 0;
-  for (v1::LostChunk& chunk : lost) {
-    // The unsharded collections of a database stay together.
-    const bool unsharded = state_.collections_[chunk.collection_id()].record.unsharded();
-    chunk.set_heir(command.heirs(unsharded ? 0 : turn++ % command.heirs_size()));
-    chunk.set_id(state_.next_migration_id_++);
-    chunk.set_copy_id(state_.next_copy_id_++);
-    state_.lost_chunks_[chunk.id()] = chunk;
-  }
-}
-
-void Transition::PassToHeir(uint64_t lost_id) {
-  const v1::LostChunk lost = std::move(state_.lost_chunks_.extract(lost_id).mapped());
-  v1::Chunk& chunk = state_.collections_[lost.collection_id()].chunks.at(lost.min());
-  // Only when the collection is dropped. The chunk stays on the removed shard, where the drop counts as done.
-  if (chunk.migration_id() != 0) return;
-  GiveChunk(&chunk, lost.heir(), lost.copy_id());
-  chunk.clear_pinned();
-  Tell(chunk);
-}
-
-absl::Status Transition::Apply(const v1::MetadataCommand::ReplaceLostChunk& command) {
-  const auto lost = state_.lost_chunks_.find(command.id());
-  if (lost == state_.lost_chunks_.end()) return absl::OkStatus();
-  const State::CollectionEntry& entry = state_.collections_[lost->second.collection_id()];
-  if (entry.record.schema_revision() != command.schema_revision() ||
-      entry.chunks.at(lost->second.min()).migration_id() != 0)
-    return Refuse(absl::StatusCode::kAborted, v1::ErrorDetail::UNKNOWN,
-                  "the chunk or its indexes have changed meanwhile");
-  Change();
-  out_.collections.push_back(entry.record.id());  // an index may wait for this chunk
-  if (entry.record.entries_of() != 0) RefillEntries(entry.record.id());
-  PassToHeir(command.id());
   return absl::OkStatus();
 }
 

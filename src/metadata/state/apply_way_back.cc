@@ -21,6 +21,10 @@ void Transition::OpenWindow(v1::Migration* record) {
   if (collection == nullptr || collection->record.state() != v1::Collection::READY || chunk == nullptr ||
       chunk->migration_id() != record->id())
     return;
+  AddWayBack(record, chunk);
+}
+
+void Transition::AddWayBack(v1::Migration* record, v1::Chunk* chunk) {
   const uint64_t id = state_.next_migration_id_++;
   record->set_way_back(id);
   record->set_reversible_until_ms(now_ms_ + record->reversible_ms());
@@ -55,7 +59,7 @@ void Transition::FollowWayBack(const v1::Migration& back) {
   if (before != Stage::kReversible && before != Stage::kRollingBack) return;
   if (back.has_rehearsal()) *record->mutable_rehearsal() = back.rehearsal();
   const Stage stage = migration::StageOf(back);
-  const bool closed = stage == Stage::kAborting || stage == Stage::kAborted;
+  const bool closed = !back.forced() && (stage == Stage::kAborting || stage == Stage::kAborted);
   const Stage now = !closed && back.wish() == v1::Migration::ROLLBACK ? Stage::kRollingBack : Stage::kReversible;
   if (now != before) EnterStage(record, now);
   if (closed) {
@@ -96,6 +100,7 @@ absl::Status Transition::Apply(const v1::MetadataCommand::WishWayBack& command) 
   const bool closed = stage == Stage::kAborting || stage == Stage::kAborted || back->abort_requested();
   const bool gone_back = !closed && !migration::BeforeCommit(stage);
   const v1::Migration::Wish wish = command.wish();
+  if (back->forced()) return refuse("was rolled back by force");
   if (closed && wish != v1::Migration::NO_WISH) return refuse(StrCat("can no longer be taken back: ", back->reason()));
   if (gone_back && wish != v1::Migration::ROLLBACK) return refuse("was rolled back");
   if (!closed && wish != v1::Migration::ROLLBACK && back->wish() == v1::Migration::ROLLBACK)

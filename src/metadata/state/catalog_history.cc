@@ -51,6 +51,12 @@ void CatalogHistory::Note(const v1::Collection& collection, uint64_t time) {
   }
 }
 
+void CatalogHistory::Forget(uint64_t time) {
+  known_after_ = std::max({time, known_after_, changes_.empty() ? 0 : changes_.back().hybrid_time()});
+  changes_.clear();
+  bytes_ = 0;
+}
+
 void CatalogHistory::Save(v1::MetadataState* state) const {
   state->mutable_catalog_changes()->Add(changes_.begin(), changes_.end());
   state->set_catalog_known_after(known_after_);

@@ -19,6 +19,8 @@ class CatalogHistory {
 
   // Call it for each collection that such a command has touched.
   void Note(const v1::Collection& collection, uint64_t time);
+  // Documents have come or gone without a trace in the oplogs. So each backup takes a new base.
+  void Forget(uint64_t time);
 
   // All changes with a later time than known_after(), oldest first.
   const std::deque<v1::CatalogChange>& changes() const { return changes_; }

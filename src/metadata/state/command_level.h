@@ -60,7 +60,9 @@ inline bool HasPlacementOfVersion03(const v1::MetadataCommand& command) {
 // The compiler warns if a new kind is missing here.
 inline uint32_t LevelOf(const v1::MetadataCommand& command) {
   using Command = v1::MetadataCommand;
-  if (HasConditionOfVersion03(command) || command.remove_shard().has_lost_records()) return kVersion03Level;
+  if (HasConditionOfVersion03(command) || command.remove_shard().has_lost_records() ||
+      command.remove_shard().restores())
+    return kVersion03Level;
   if (HasPlacementOfVersion03(command)) return kVersion03Level;
   if (command.create_collection().step() != 0 || command.create_unsharded().step() != 0 ||
       command.rename_collection().step() != 0 || command.create_index().step() != 0)
@@ -106,6 +108,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kForgetMigrations:
     case Command::kSetSetting:
     case Command::COMMAND_NOT_SET:
+    case Command::kRebuild:     // it brings its level
     case Command::kRaiseLevel:  // proposed only when all processes know the level to which it raises the cluster
       return kFirstFeatureLevel;
     case Command::kCreateUnsharded:
@@ -165,6 +168,7 @@ inline uint32_t LevelOf(const v1::MetadataCommand& command) {
     case Command::kStartBatch:
     case Command::kChangeJob:
     case Command::kChangeArchive:
+    case Command::kChangeLoss:
       return kVersion03Level;
     case Command::kPauseMigration:
       return kPausedMovesLevel;

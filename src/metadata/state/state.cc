@@ -175,6 +175,10 @@ absl::Status Transition::Run(const v1::MetadataCommand& command) {
       return Apply(command.change_job());
     case v1::MetadataCommand::kChangeArchive:
       return Apply(command.change_archive());
+    case v1::MetadataCommand::kChangeLoss:
+      return Apply(command.change_loss());
+    case v1::MetadataCommand::kRebuild:
+      return Apply(command.rebuild());
     case v1::MetadataCommand::kAnnounceNode:
       return Apply(command.announce_node());
     case v1::MetadataCommand::kChangeNodes:
@@ -311,6 +315,12 @@ const v1::Chunk* State::FindChunk(CollectionId collection, std::string_view key)
   return entry == nullptr ? nullptr : entry->chunks.Containing(key);
 }
 
+bool State::IsLost(const v1::Chunk& chunk) const {
+  return IsRemoved(chunk.shard()) || std::ranges::any_of(lost_chunks_, [&chunk](const auto& lost) {
+           return lost.second.collection_id() == chunk.collection_id() && lost.second.min() == chunk.range().min();
+         });
+}
+
 const v1::Shard* State::FindShard(std::string_view name) const {
   auto shard = shards_.find(name);
   return shard == shards_.end() ? nullptr : &shard->second;
@@ -436,7 +446,7 @@ size_t State::chunk_count() const {
 
 // ---- whole ----------------------------------------------------------------------------------------------------------
 
-v1::MetadataState State::ToProto() const {
+v1::MetadataState State::WithoutChunksAndHistories() const {
   v1::MetadataState proto;
   proto.set_revision(revision_);
   proto.set_next_collection_id(next_collection_id_);
@@ -445,32 +455,57 @@ v1::MetadataState State::ToProto() const {
   proto.set_dead_below(dead_below_);
   if (feature_level_ != kFirstFeatureLevel) proto.set_feature_level(feature_level_);
   proto.set_cluster(cluster_);
-  for (const auto& [id, entry] : collections_) {
-    *proto.add_collections() = entry.record;
-    for (const auto& [min, chunk] : entry.chunks) *proto.add_chunks() = chunk;
-  }
+  for (const auto& [id, entry] : collections_) *proto.add_collections() = entry.record;
   for (const auto& [name, shard] : shards_) *proto.add_shards() = shard;
   for (const auto& [name, shard] : removed_shards_) *proto.add_removed_shards() = shard;
   for (const auto& [id, lost] : lost_chunks_) *proto.add_lost_chunks() = lost;
-  proto.mutable_history()->Add(history_.begin(), history_.end());
+  for (const auto& [shard, loss] : losses_) *proto.add_losses() = loss;
   for (const auto& [number, node] : nodes_) *proto.add_nodes() = node;
-  proto.mutable_node_history()->Add(node_history_.begin(), node_history_.end());
-  proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
-  proto.mutable_schema_changes()->Add(schema_changes_.begin(), schema_changes_.end());
-  proto.set_schemas_known_after(schemas_known_after_);
-  proto.set_names_known_after(names_known_after_);
-  catalog_history_.Save(&proto);
   former_collections_.Save(&proto);
-  steps_.Save(&proto);
   if (libraries_.icu() != 0) *proto.mutable_libraries() = libraries_;
   proto.set_libraries_since_ms(libraries_since_ms_);
-  for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   for (const auto& [id, job] : jobs_) *proto.add_jobs() = job;
   for (const auto& [place, archive] : archives_) *proto.add_archives() = archive;
   for (const auto& [name, value] : settings_) (*proto.mutable_settings())[name] = value;
   for (const auto& [name, user] : users_) *proto.add_users() = user;
   for (const auto& [name, role] : roles_) *proto.add_roles() = role;
   for (const auto& [id, block] : query_blocks_) *proto.add_query_blocks() = block;
+  return proto;
+}
+
+v1::MetadataState State::CopyForShards() const {
+  v1::MetadataState proto = WithoutChunksAndHistories();
+  for (const auto& [id, entry] : collections_) {
+    for (const auto& [min, chunk] : entry.chunks) {
+      if (!chunk.pinned()) continue;
+      v1::Chunk& pinned = *proto.add_chunks();
+      pinned.set_collection_id(id);
+      *pinned.mutable_range() = chunk.range();
+      pinned.set_shard(chunk.shard());
+    }
+  }
+  for (v1::Collection& collection : *proto.mutable_collections()) {
+    if (collection.has_resharding()) collection.mutable_resharding()->clear_progress();
+  }
+  for (v1::Job& job : *proto.mutable_jobs()) job.clear_plan();
+  if (const v1::CatalogStep* const restore = steps_.OfRestore()) *proto.add_steps() = *restore;
+  return proto;
+}
+
+v1::MetadataState State::ToProto() const {
+  v1::MetadataState proto = WithoutChunksAndHistories();
+  for (const auto& [id, entry] : collections_) {
+    for (const auto& [min, chunk] : entry.chunks) *proto.add_chunks() = chunk;
+  }
+  proto.mutable_history()->Add(history_.begin(), history_.end());
+  proto.mutable_node_history()->Add(node_history_.begin(), node_history_.end());
+  proto.mutable_name_changes()->Add(name_changes_.begin(), name_changes_.end());
+  proto.mutable_schema_changes()->Add(schema_changes_.begin(), schema_changes_.end());
+  proto.set_schemas_known_after(schemas_known_after_);
+  proto.set_names_known_after(names_known_after_);
+  catalog_history_.Save(&proto);
+  steps_.Save(&proto);
+  for (const auto& [id, record] : migrations_) *proto.add_migrations() = record;
   // Request ids may contain any bytes, so they are written in hex. Protobuf would write a string that is not UTF-8, but
   // refuse to read it again.
   for (const auto& id : request_order_) {
@@ -506,6 +541,7 @@ absl::StatusOr<State> State::FromProto(const v1::MetadataState& proto) {
   for (const auto& shard : proto.shards()) state.shards_[shard.name()] = shard;
   for (const auto& shard : proto.removed_shards()) state.removed_shards_[shard.name()] = shard;
   for (const auto& lost : proto.lost_chunks()) state.lost_chunks_[lost.id()] = lost;
+  for (const auto& loss : proto.losses()) state.losses_[loss.shard()] = loss;
   state.history_.assign(proto.history().begin(), proto.history().end());
   for (const auto& node : proto.nodes()) state.nodes_.emplace(node.number(), node);
   state.node_history_.assign(proto.node_history().begin(), proto.node_history().end());

@@ -32,6 +32,7 @@
 #include "absl/status/statusor.h"
 #include "cluster/access/roles.h"
 #include "common/base/ids.h"
+#include "common/limits/epochs.h"
 #include "common/limits/feature_level.h"
 #include "metadata/state/archives.h"
 #include "metadata/state/catalog_history.h"
@@ -66,6 +67,7 @@ struct Applied {
   std::vector<uint64_t> migrations;   // records that were added, changed or removed
   std::vector<uint32_t> collections;  // the same for collections
   bool settings = false;              // a setting has changed
+  bool rebuilt = false;               // the whole state is another one
   bool HasRoutes() const {
     return delta.collections_size() + delta.dropped_collections_size() + delta.chunks_size() + delta.shards_size() >
                0 ||
@@ -117,8 +119,14 @@ class State {
   const std::map<std::string, v1::Shard, std::less<>>& shards() const { return shards_; }
   const std::map<std::string, v1::Shard, std::less<>>& removed_shards() const { return removed_shards_; }
   bool IsRemoved(std::string_view shard) const { return removed_shards_.contains(shard); }
-  // By id. Each chunk of a removed shard is here until its heir owns it.
+  // By id. Each chunk of a removed shard, and each one with a forced rollback, is here until its heir owns it.
   const std::map<uint64_t, v1::LostChunk>& lost_chunks() const { return lost_chunks_; }
+  bool IsLost(const v1::Chunk& chunk) const;
+  // By shard.
+  const std::map<std::string, v1::Loss>& losses() const { return losses_; }
+  uint32_t epoch() const { return EpochOf(revision_); }
+  // Whether no shard has ever registered.
+  bool IsBlank() const { return shards_.empty() && removed_shards_.empty(); }
   const std::deque<v1::PlacementEvent>& history() const { return history_; }
   // By number. Retired ones stay, so that they are refused and their numbers are not used again.
   const std::multimap<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
@@ -161,6 +169,8 @@ class State {
 
   // ---- the whole state ----
   v1::MetadataState ToProto() const;
+  // What the shards keep for a rebuild (v1::MetadataCopy).
+  v1::MetadataState CopyForShards() const;
   // kDataLoss: the state violates an invariant; the message names it.
   static absl::StatusOr<State> FromProto(const v1::MetadataState& proto);
 
@@ -168,6 +178,8 @@ class State {
   friend class Transition;
   // Call it after the collection has changed.
   void SortOut(uint32_t collection);
+  // The part of ToProto that CopyForShards has too.
+  v1::MetadataState WithoutChunksAndHistories() const;
   void WriteUsers(v1::UserList* list) const;
   v1::RequestSettings SettingsForRequests() const;
   void WriteQueryBlocks(v1::QueryBlockList* list) const;
@@ -200,8 +212,9 @@ class State {
   v1::LibraryVersions libraries_;
   int64_t libraries_since_ms_ = 0;
   std::map<uint64_t, v1::Migration> migrations_;
-  std::map<uint64_t, v1::Job> jobs_;  // this field and the next: from feature level 21 on
+  std::map<uint64_t, v1::Job> jobs_;  // this field and the next two: from feature level 21 on
   Archives archives_;
+  std::map<std::string, v1::Loss> losses_;
   std::map<std::string, std::string, std::less<>> settings_;
   std::map<std::string, v1::QueryBlock, std::less<>> query_blocks_;
   std::map<std::string, v1::User, std::less<>> users_;     // by their full names

@@ -28,10 +28,11 @@ absl::StatusOr<v1::MetadataCommand> Parse(const replication::CommittedEntry& ent
         StrCat("entry ", entry.position.value(),
                " of the metadata log has a command that this version does not know; start a newer version"));
   }
-  if (command.raise_level().level() > feature_level) {
-    return replication::NeedsNewerProgram(StrCat("the cluster was raised to feature level ",
-                                                 command.raise_level().level(), ", and this program knows ",
-                                                 feature_level, "; start a newer version"));
+  const uint32_t level = std::max(command.raise_level().level(), command.rebuild().feature_level());
+  if (level > feature_level) {
+    return replication::NeedsNewerProgram(StrCat("the cluster was raised to feature level ", level,
+                                                 ", and this program knows ", feature_level,
+                                                 "; start a newer version"));
   }
   return command;
 }
@@ -47,6 +48,7 @@ absl::StatusOr<std::unique_ptr<MetadataStateMachine>> MetadataStateMachine::Open
   if (!snapshot.ok()) return snapshot.status();
   TERRANE_ASSIGN_OR_RETURN(machine->state_, State::FromProto(snapshot->state));
   machine->applied_ = snapshot->applied;
+  machine->epoch_ = machine->state_.epoch();
   machine->recent_commands_.Forget();
   return machine;
 }
@@ -142,6 +144,11 @@ absl::Status MetadataStateMachine::Apply(std::span<const replication::CommittedE
       Applied applied = state_.Apply(*command);
       recent_commands_.Note(state_, applied, command->hybrid_time());
       results[i].value = applied.result;
+      if (applied.rebuilt) {
+        epoch_ = state_.epoch();
+        hub_.Reset();
+        recent_commands_.Forget();
+      }
       if (applied.HasRoutes()) {
         v1::WatchEvent event = applied.delta;
         if (decorate_) decorate_(&event);
@@ -174,6 +181,7 @@ absl::Status MetadataStateMachine::InstallCheckpoint(const std::filesystem::path
   TERRANE_RETURN_IF_ERROR(WriteSnapshotFile(directory_ / kSnapshotFileName, snapshot));
   std::unique_lock lock(mutex_);
   state_ = std::move(state);
+  epoch_ = state_.epoch();
   applied_ = snapshot.applied;
   hub_.Reset();
   recent_commands_.Forget();

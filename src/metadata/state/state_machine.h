@@ -2,6 +2,7 @@
 // snapshots.
 #pragma once
 
+#include <atomic>
 #include <condition_variable>
 #include <filesystem>
 #include <functional>
@@ -71,6 +72,8 @@ class MetadataStateMachine : public replication::StateMachine {
   absl::Status TakeCheckpoint(const std::filesystem::path& directory) override;
   absl::Status InstallCheckpoint(const std::filesystem::path& directory) override;
   uint32_t FeatureLevel() override;
+  // Takes no lock.
+  uint32_t epoch() const { return epoch_; }
   void OnLeaderStart(Term term) override;
   void OnLeaderStop(Term term) override;
 
@@ -90,6 +93,7 @@ class MetadataStateMachine : public replication::StateMachine {
   State state_;               // guarded by mutex_; only the apply thread changes it
   bool interrupted_ = false;  // guarded by mutex_
   Position applied_;          // used only on the apply thread
+  std::atomic<uint32_t> epoch_ = 0;
 };
 
 }  // namespace terrane::metadata

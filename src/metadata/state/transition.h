@@ -164,15 +164,23 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::TagShard& command);
   absl::Status Apply(const v1::MetadataCommand::DrainShards& command);
   absl::Status Apply(const v1::MetadataCommand::RemoveShard& command);
-  absl::Status Apply(const v1::MetadataCommand::ReplaceLostChunk& command);
   absl::Status Apply(const v1::MetadataCommand::NoteFailureDomain& command);
   absl::Status Apply(const v1::MetadataCommand::NoteRegions& command);
   // Refuses the command if the shard is unknown or removed.
   absl::StatusOr<v1::Shard*> LiveShard(const std::string& name);
   // For a shard that begins to drain. Ways back continue.
   void AbortMovesTo(const std::string& shard);
+  // apply_losses.cc
+  class Losses;
+  absl::Status Apply(const v1::LossChange& change);
+  absl::Status Apply(const v1::MetadataCommand::ReplaceLostChunk& command);
+  absl::Status Apply(const v1::MetadataState& rebuilt);
+  // For a shard that is being removed. The first one comes before its moves are aborted, and the second one after.
+  void TakeOldCopiesOf(const v1::MetadataCommand::RemoveShard& command);
   void LoseChunks(const v1::MetadataCommand::RemoveShard& command);
   void PassToHeir(uint64_t lost_id);
+  // Refuses the command for a chunk that waits for its heir.
+  absl::Status CheckHasOwner(const v1::Chunk& chunk);
   // apply_nodes.cc
   absl::Status Apply(const v1::MetadataCommand::AnnounceNode& command);
   absl::Status Apply(const v1::MetadataCommand::ChangeNodes& command);
@@ -183,6 +191,7 @@ class Transition {
   absl::Status Apply(const v1::MetadataCommand::WishWayBack& command);
   // For a move that has just entered REVERSIBLE: hands its chunk to a new way back, if one is wanted and possible.
   void OpenWindow(v1::Migration* record);
+  void AddWayBack(v1::Migration* record, v1::Chunk* chunk);
   // Call it after each change of a move. If that is a way back, gives the reversible move the stage that fits.
   void FollowWayBack(const v1::Migration& back);
   // For a way back whose attempt has ended: forgets the wish if it is fulfilled, or has failed too often.

@@ -130,6 +130,11 @@ OwnedChunk FromProto(const v1::OwnedChunk& chunk) {
   result.collection_name = chunk.collection();
   result.shard_key = chunk.shard_key();
   result.next_shard_key = chunk.next_shard_key();
+  result.hidden_token = Token(chunk.hidden_token());
+  result.replaces = CollectionId(chunk.replaces());
+  result.old_shard = chunk.old_shard();
+  result.leased_by = MigrationId(chunk.leased_by());
+  result.complete_time = chunk.complete_time();
   if (chunk.has_side()) {
     result.side = SideSum{.begin = Position(chunk.side().begin()),
                           .at = chunk.side().at(),
@@ -155,6 +160,11 @@ v1::OwnedChunk ToProto(const OwnedChunk& chunk) {
   result.set_collection(chunk.collection_name);
   result.set_shard_key(chunk.shard_key);
   result.set_next_shard_key(chunk.next_shard_key);
+  result.set_hidden_token(chunk.hidden_token.value());
+  result.set_replaces(chunk.replaces.value());
+  result.set_old_shard(chunk.old_shard);
+  result.set_leased_by(chunk.leased_by.value());
+  result.set_complete_time(chunk.complete_time);
   if (chunk.side) {
     v1::SideSum* side = result.mutable_side();
     side->set_begin(chunk.side->begin.value());

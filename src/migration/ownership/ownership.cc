@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "common/limits/epochs.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/ownership_result.h"
 
@@ -162,7 +163,7 @@ std::optional<Position> Ownership::LeastPin() const {
 }
 
 bool Ownership::IsDead(const MoveRef& move) const {
-  if (move.id.value() != 0 && move.id < dead_below_) return true;
+  if (move.id.value() != 0 && (move.id < dead_below_ || EpochOf(move.id.value()) < epoch_)) return true;
   auto found = dead_.find(move.id);
   return found != dead_.end() && move.attempt <= found->second;
 }
@@ -242,6 +243,14 @@ void Ownership::Erase(CopyId copy, const std::string& min) {
   if (chunks.empty()) copies_.Erase(copy);
 }
 
+void Ownership::Drop(const OwnedChunk& chunk) {
+  v1::DropCopy& dropping = dropping_.emplace_back();
+  dropping.set_collection_id(chunk.collection.value());
+  dropping.set_copy_id(chunk.copy.value());
+  *dropping.mutable_range() = ToProto(chunk.range);
+  Erase(chunk.copy, dropping.range().min());
+}
+
 OwnedChunk* Ownership::Coalesce(CopyId copy, const KeyRange& range) {
   if (OwnedChunk* exact = FindExact(copy, range)) return exact;
   const Chunks* const chunks = copies_.Find(copy);
@@ -276,6 +285,8 @@ EntryResult Ownership::ApplyCreateChunk(const v1::CreateChunk& entry, Position p
   chunk.token = Token(entry.token());
   chunk.collection_name = entry.collection();
   chunk.shard_key = entry.shard_key();
+  chunk.replaces = CollectionId(entry.replaces());
+  if (entry.hidden()) chunk.hidden_token = chunk.token;
   if (chunk.copy.value() == 0 || chunk.range.Empty()) {
     return Refuse(Outcome::kWrongState, StrCat("a chunk needs a copy id and a range that is not empty"));
   }
@@ -322,14 +333,8 @@ EntryResult Ownership::ApplyDropCopy(const v1::DropCopy& entry, Position positio
   if (created_.insert(CollectionId(entry.collection_id())).second) structure_changed_ = true;
   if (parts.empty()) return Done(Outcome::kAlready, position);
   for (const OwnedChunk* chunk : parts) {
-    v1::DropCopy dropping;
-    dropping.set_collection_id(entry.collection_id());
-    dropping.set_copy_id(entry.copy_id());
-    *dropping.mutable_range() = ToProto(chunk->range);
-    dropping_.push_back(std::move(dropping));
     Unpin(chunk->move.id);
-    const std::string min = chunk->range.min;
-    Erase(copy, min);
+    Drop(*chunk);
   }
   return Done(Outcome::kApplied, position);
 }

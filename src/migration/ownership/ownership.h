@@ -19,6 +19,8 @@
 //
 //   RELEASED -- PrepareCopy{standby} --> IMPORTING      for the way back of a reversible move
 //
+// TakeBack, GiveUpCopy and SettleEpoch end any state, after a disaster (docs/internals/disasters.md).
+//
 // "Proof" is a request or write entry that names this copy with a greater token than the recorded one. Only the commit
 // of a move publishes its new copy id as an owner. A standby's copy id was published before, but with smaller tokens. So copy id and greater token together prove the commit or, on a
 // fenced source, that the attempt has ended. A greater token alone proves nothing (trap T54).
@@ -103,6 +105,14 @@ struct OwnedChunk {
   std::optional<Import> import;  // in the states kImporting and kComplete
   // BSON pattern. Not empty: `move` is a resharding, which ends its attempts itself and never releases the chunk.
   std::string next_shard_key;
+  // The rest: as in v1::OwnedChunk.
+  Token hidden_token;
+  CollectionId replaces;
+  std::string old_shard;
+  MigrationId leased_by;
+  uint64_t complete_time = 0;  // 0: the copy does not keep track of it
+
+  bool IsHidden() const { return hidden_token.value() != 0 && token == hidden_token; }
 };
 
 // A resharding fills this shard's chunks of a collection that no proxy knows yet.
@@ -134,6 +144,7 @@ struct Verdict {
   Kind kind = Kind::kServe;
   std::optional<terrane::v1::Route> owner;  // its `shard` is empty if this shard is the owner
   MoveRef move;
+  std::string_view old_shard = {};  // not empty: the chunk serves only under a lease. Valid as long as the Ownership
   bool serves() const { return kind == Kind::kServe || kind == Kind::kServeByProof; }
 };
 
@@ -233,6 +244,19 @@ class Ownership {
   bool MissesComplete(const terrane::v1::OwnCopy& entry) const;
   EntryResult ApplyOwn(const terrane::v1::OwnCopy& entry, Position position);
 
+  // After a disaster (ownership_disasters.cc).
+  EntryResult ApplyTakeBack(const terrane::v1::TakeBack& entry, Position position);
+  EntryResult ApplyGiveUp(const terrane::v1::GiveUpCopy& entry, Position position);
+  EntryResult ApplyBeginEpoch(const terrane::v1::BeginEpoch& entry, Position position);
+  EntryResult ApplySettleEpoch(const terrane::v1::SettleEpoch& entry, Position position);
+  // Call it after F. If the copy is taken back, it has at least the writes up to that time.
+  void NoteCompleteTime(CopyId copy, std::string_view key, uint64_t time);
+  // Nullopt: the entry is no step of a metadata service that has been replaced.
+  std::optional<EntryResult> RefuseIfOfEarlierEpoch(const terrane::v1::ShardEntry& entry) const;
+  // Whether this shard still has the old copy that `move` has left for the new owner's `copy` at this key.
+  bool KeepsOldCopy(CopyId copy, std::string_view key, MigrationId move) const;
+  uint32_t epoch() const { return epoch_; }
+
   // For splits (ownership_split.cc).
   EntryResult ApplySplitBegin(const terrane::v1::SplitBegin& entry, Position position);
   EntryResult ApplySplit(const terrane::v1::SplitChunkEntry& entry, Position position);
@@ -312,6 +336,10 @@ class Ownership {
   Verdict CheckChunk(const RequestRoute& route, const OwnedChunk& chunk, bool write) const;
   OwnedChunk* Insert(OwnedChunk chunk);
   void Erase(CopyId copy, const std::string& min);
+  // Erases the record, and adds its data to dropping().
+  void Drop(const OwnedChunk& chunk);
+  // Makes the record an owner that takes part in no move.
+  void Reopen(OwnedChunk* chunk, Token token);
   void MarkDead(const MoveRef& move);
   // The id of a move below `below` that still uses a chunk or pin here; nullopt if there is none.
   std::optional<MigrationId> OpenMoveBelow(MigrationId below) const;
@@ -327,6 +355,7 @@ class Ownership {
   std::vector<terrane::v1::DropCopy> dropping_;
   absl::btree_set<CollectionId> created_;  // CreateChunk entries for these collections are late and are ignored
   std::map<CollectionId, Filling> fillings_;
+  uint32_t epoch_ = 0;
 
   bool structure_changed_ = false;
   std::map<std::pair<CopyId, std::string>, bool> progress_changed_;  // true: still there

@@ -126,6 +126,12 @@ EntryResult Ownership::ApplyEndAttempt(const v1::EndAttemptEntry& entry, Positio
   if (entry.abort()) Unpin(move.id);
   const CopyId copy(entry.copy_id());
   const KeyRange range = FromProto(entry.range());
+  // The window has closed. The chunk may have been split since.
+  for (const OwnedChunk* const leased : entry.abort() ? OfCopy(copy) : std::vector<const OwnedChunk*>()) {
+    if (leased->old_shard.empty() || leased->leased_by > move.id || !leased->range.Overlaps(range)) continue;
+    Mutable(leased)->old_shard.clear();
+    structure_changed_ = true;
+  }
   OwnedChunk* chunk = FindExact(copy, range);
   // If a later migration uses the chunk, this entry is late and must not change the token.
   if (chunk == nullptr || chunk->move.id != move.id) return Done(Outcome::kApplied, position);
@@ -150,17 +156,10 @@ EntryResult Ownership::ApplyEndAttempt(const v1::EndAttemptEntry& entry, Positio
                     [&](const Pin& pin) { return pin.move.id == move.id && pin.position == chunk->import->complete; });
       chunk->import->complete = {};
       [[fallthrough]];
-    case ChunkState::kImporting: {
+    case ChunkState::kImporting:
       chunk->token = std::max(chunk->token, Token(entry.token()));
-      if (!entry.abort()) break;
-      v1::DropCopy dropping;
-      dropping.set_collection_id(chunk->collection.value());
-      dropping.set_copy_id(copy.value());
-      *dropping.mutable_range() = ToProto(range);
-      dropping_.push_back(std::move(dropping));
-      Erase(copy, range.min);
+      if (entry.abort()) Drop(*chunk);
       break;
-    }
     case ChunkState::kReleased:
       break;
   }

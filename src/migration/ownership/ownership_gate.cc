@@ -1,6 +1,7 @@
 // The ownership gate: decides what a request or a write entry may use.
 #include <utility>
 
+#include "common/limits/epochs.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/ownership.h"
 
@@ -37,7 +38,7 @@ std::optional<v1::Route> Ownership::KnownOwner(CollectionId collection, std::str
   std::optional<v1::Route> best;
   for (const auto& [copy, chunks] : copies_) {
     const OwnedChunk* chunk = At(copy, key);
-    if (chunk == nullptr || chunk->collection != collection) continue;
+    if (chunk == nullptr || chunk->collection != collection || chunk->IsHidden()) continue;
     std::optional<v1::Route> route;
     switch (chunk->state) {
       case ChunkState::kOwned:
@@ -59,6 +60,11 @@ std::optional<v1::Route> Ownership::KnownOwner(CollectionId collection, std::str
 
 Verdict Ownership::CheckChunk(const RequestRoute& route, const OwnedChunk& chunk, bool write) const {
   const bool proof = route.token > chunk.token;  // and the request names this copy
+  if (route.token < chunk.token && chunk.IsHidden()) return Stale(std::nullopt);
+  // A service that has been replaced may have decided otherwise than its successor.
+  const bool decides =
+      chunk.state == ChunkState::kOwned && !chunk.IsHidden() ? write && chunk.replaces.value() != 0 : proof;
+  if (decides && EpochOf(route.token.value()) < epoch_) return Of(Verdict::Kind::kAhead);
   switch (chunk.state) {
     case ChunkState::kOwned:
       if (proof) return Of(Verdict::Kind::kServeByProof);
@@ -88,7 +94,11 @@ Verdict Ownership::CheckChunk(const RequestRoute& route, const OwnedChunk& chunk
 
 Verdict Ownership::CheckKey(const RequestRoute& route, std::string_view key, bool write) const {
   const OwnedChunk* chunk = At(route.copy, key);
-  if (chunk != nullptr && chunk->collection == route.collection) return CheckChunk(route, *chunk, write);
+  if (chunk != nullptr && chunk->collection == route.collection) {
+    Verdict verdict = CheckChunk(route, *chunk, write);
+    verdict.old_shard = chunk->old_shard;
+    return verdict;
+  }
   std::optional<v1::Route> owner = KnownOwner(route.collection, key);
   // Do not name an owner that is older than the one the request knows.
   if (owner && Token(owner->token()) <= route.token) return Of(Verdict::Kind::kAhead);
@@ -101,7 +111,8 @@ Verdict Ownership::Check(const RequestRoute& route, const KeyRange& range, bool 
   for (;;) {
     Verdict verdict = CheckKey(route, reached, write);
     if (!verdict.serves()) return verdict;
-    if (verdict.kind == Verdict::Kind::kServeByProof) result = std::move(verdict);
+    if (verdict.kind == Verdict::Kind::kServeByProof) result.kind = verdict.kind;
+    if (!verdict.old_shard.empty()) result.old_shard = verdict.old_shard;
     const OwnedChunk* chunk = At(route.copy, reached);
     if (!chunk->range.max || (range.max && *chunk->range.max >= *range.max)) return result;
     reached = *chunk->range.max;
@@ -121,6 +132,8 @@ Verdict Ownership::AdmitWrite(const RequestRoute& route, std::span<const std::st
       proven.push_back(chunk);
       result = std::move(verdict);
     }
+    // Only proxies that have heard of the switch write here.
+    if (std::exchange(chunk->replaces, {}).value() != 0) structure_changed_ = true;
     last = chunk;
   }
   for (OwnedChunk* chunk : proven) {

@@ -89,6 +89,10 @@ EntryResult Ownership::ApplyPrepare(const v1::PrepareCopy& entry, Position posit
   chunk.move = move;
   chunk.collection_name = entry.collection();
   chunk.shard_key = entry.shard_key();
+  if (entry.leased()) {
+    chunk.old_shard = entry.source();
+    chunk.leased_by = move.id;
+  }
   chunk.import.emplace();
   chunk.import->source = entry.source();
   chunk.import->source_copy = CopyId(entry.source_copy());
@@ -114,6 +118,7 @@ EntryResult Ownership::PrepareStandby(const v1::PrepareCopy& entry, Position pos
   chunk->token = std::max(chunk->token, Token(entry.token()));
   chunk->move = move;
   chunk->fence = {};
+  chunk->old_shard.clear();
   Import& import = chunk->import.emplace();
   import.source = entry.source();
   import.source_copy = CopyId(entry.source_copy());
@@ -232,6 +237,7 @@ void Ownership::FinishImportBatch(const v1::ImportBatch& entry) {
   Import& import = *chunk->import;
   if (entry.repair_position() == 0) {
     import.cursor = Position(entry.to_position());
+    if (chunk->complete_time != 0) chunk->complete_time = std::max(chunk->complete_time, entry.hybrid_time());
     Touch(*chunk);
     return;
   }

@@ -93,6 +93,10 @@ EntryResult Ownership::ApplyReshard(const v1::ReshardEntry& entry, Position posi
       }
       [[fallthrough]];
     case v1::ReshardEntry::END:
+      for (const auto& [filled, filling] : fillings_) {
+        if (entry.kind() != v1::ReshardEntry::END || filling.id != whole.id) continue;
+        for (OwnedChunk* const chunk : Serving(filled)) chunk->replaces = {};
+      }
       MarkDead(whole);
       Unpin(whole.id);
       std::erase_if(fillings_, [&](const auto& filling) { return filling.second.id == whole.id; });

@@ -31,6 +31,7 @@ v1::OwnershipState Ownership::SaveWithoutChunks() const {
   }
   for (const auto& [id, attempt] : dead_) *state.add_dead() = shard::ToProto(MoveRef{id, attempt});
   state.set_dead_below(dead_below_.value());
+  state.set_epoch(epoch_);
   for (const v1::DropCopy& dropping : dropping_) *state.add_dropping() = dropping;
   for (CollectionId collection : created_) state.add_created(collection.value());
   for (const auto& [collection, filling] : fillings_) {
@@ -69,6 +70,7 @@ absl::StatusOr<Ownership> Ownership::Load(const v1::OwnershipState& state) {
   }
   for (const v1::MoveRef& dead : state.dead()) result.MarkDead(shard::FromProto(dead));
   result.dead_below_ = MigrationId(state.dead_below());
+  result.epoch_ = state.epoch();
   for (const v1::DropCopy& dropping : state.dropping()) result.dropping_.push_back(dropping);
   for (uint32_t collection : state.created()) result.created_.insert(CollectionId(collection));
   for (const v1::Filling& filling : state.fillings()) {
@@ -92,6 +94,7 @@ std::optional<v1::ChunkProgress> Ownership::Progress(CopyId copy, const std::str
   *progress.mutable_digest() = storage::ToProto(chunk->digest);
   if (chunk->side) *progress.mutable_side() = storage::ToProto(chunk->side->sum);
   if (chunk->import) progress.set_cursor(chunk->import->cursor.value());
+  progress.set_complete_time(chunk->complete_time);
   return progress;
 }
 
@@ -101,6 +104,7 @@ void Ownership::SetProgress(CopyId copy, const std::string& min, const v1::Chunk
   chunk->digest = storage::FromProto(progress.digest());
   if (chunk->side) chunk->side->sum = storage::FromProto(progress.side());
   if (chunk->import) chunk->import->cursor = Position(progress.cursor());
+  chunk->complete_time = progress.complete_time();
 }
 
 }  // namespace terrane::shard

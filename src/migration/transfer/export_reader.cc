@@ -2,10 +2,10 @@
 
 #include <algorithm>
 
+#include "common/base/packed_records.h"
 #include "common/base/status.h"
 #include "migration/ownership/convert.h"
 #include "migration/ownership/oplog_parts.h"
-#include "migration/transfer/packed_records.h"
 #include "net/rpc/status.h"
 
 namespace terrane::shard {

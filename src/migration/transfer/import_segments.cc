@@ -3,10 +3,10 @@
 #include <ranges>
 #include <utility>
 
+#include "common/base/packed_records.h"
 #include "common/base/status.h"
 #include "migration/ownership/convert.h"
 #include "migration/transfer/background.h"
-#include "migration/transfer/packed_records.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;

@@ -62,7 +62,7 @@ Task<absl::StatusOr<Refusal>> RefusalBySearch(const StatementContext& inside, v1
                                               std::span<const WantedEntry> wanted, std::span<const TakenEntry> taken) {
   const OpenGlobalIndex& index = *wanted[0].index;
   for (size_t i = 0; i < taken.size(); ++i) {
-    if (!taken[i].before) continue;
+    if (!taken[i].before && !LacksLostEntries(index)) continue;
     TERRANE_CO_ASSIGN_OR_RETURN(const bool has_other, co_await HasOtherHolder(inside, wanted[i], Held::kNow));
     if (has_other) {
       TERRANE_CO_ASSIGN_OR_RETURN(const bool is_old_duplicate, co_await BringsValueAlong(inside, wanted[i]));
@@ -95,8 +95,8 @@ Task<> TakeValuesOfIndex(StatementContext inside, CollectionId collection, uint3
     }
   }
   TERRANE_CO_ASSIGN_OR_RETURN(const std::vector<TakenEntry> taken, co_await TakeEntries(inside, wanted));
-  const bool searches =
-      index->definition.prepare_unique() && inside.environment->calls->table->Get()->feature_level() >= kVersion03Level;
+  const bool searches = (index->definition.prepare_unique() || LacksLostEntries(*index)) &&
+                        inside.environment->calls->table->Get()->feature_level() >= kVersion03Level;
   const auto refuse = searches ? RefusalBySearch : RefusalByEntries;
   const v1::FreedValues freed = InTransaction::Of(*inside.caller)->transaction->freed_values();
   TERRANE_CO_ASSIGN_OR_RETURN(const Refusal refusal, co_await refuse(inside, freed, wanted, taken));
@@ -106,6 +106,11 @@ Task<> TakeValuesOfIndex(StatementContext inside, CollectionId collection, uint3
 }
 
 }  // namespace
+
+bool LacksLostEntries(const OpenGlobalIndex& index) {
+  const v1::GlobalIndex& global = index.definition.global();
+  return global.losses() > 0 && global.stage() != v1::GlobalIndex::READY;
+}
 
 bool AddAbsentEntries(std::span<const WantedEntry> wanted, Transaction* transaction) {
   return transaction->WithChanges([wanted](WriteSet& changes) {

@@ -10,6 +10,9 @@ namespace terrane::proxy {
 
 class Transaction;
 
+// Entries were lost with a shard, so a value without one may have a holder.
+bool LacksLostEntries(const OpenGlobalIndex& index);
+
 // Needs no request: the commit fails if one of them exists. False: the transaction has one already.
 bool AddAbsentEntries(std::span<const WantedEntry> wanted, Transaction* transaction);
 

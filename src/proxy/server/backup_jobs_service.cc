@@ -127,6 +127,8 @@ class BackupJobsService final : public v1::BackupJobs::CallbackService {
       *closing.mutable_collections() = request->collections();
       v1::ShardJobRequest job;
       *job.mutable_save_changes() = *request;
+      // It must not wait for prepared transactions, whose outcome may lie on the dead shard.
+      if (request->tells_commits()) return relay.Run(job, stream);
       return relay.RunOnFollower(std::move(job), closing, request->job().failures(), stream);
     });
   }

@@ -46,6 +46,7 @@ class BackupForwarder final : public Forwarder<v1::Backups> {
                           [&](const std::string& endpoint) { return endpoint == shard->leader; });
     v1::ShardBackupRequest read;
     *read.mutable_chunks() = request.chunks();
+    if (request.has_wanted()) *read.mutable_wanted() = request.wanted();
     absl::Status status;
     for (const std::string& endpoint : endpoints) {
       grpc::ClientContext context;

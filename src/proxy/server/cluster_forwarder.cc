@@ -3,6 +3,7 @@
 #include "net/rpc/stream.h"
 #include "terrane/v1/access.stubs.h"
 #include "terrane/v1/cluster.stubs.h"
+#include "terrane/v1/disasters.stubs.h"
 #include "terrane/v1/jobs.stubs.h"
 #include "terrane/v1/nodes.stubs.h"
 #include "terrane/v1/placement.stubs.h"
@@ -269,6 +270,24 @@ class JobsForwarder final : public Forwarder<v1::Jobs> {
   }
 };
 
+class LossesForwarder final : public Forwarder<v1::Losses> {
+ public:
+  using Forwarder::Forwarder;
+
+  Reactor* List(Context* context, const v1::ListLossesRequest* in, v1::ListLossesResponse* out) override {
+    return Pass(&Base::List, context, in, out);
+  }
+  Reactor* ForceRollback(Context* context, const v1::ForceRollbackRequest* in, v1::ChangeLossResponse* out) override {
+    return Pass(&Base::ForceRollback, context, in, out);
+  }
+  Reactor* Advance(Context* context, const v1::AdvanceLostChunksRequest* in, v1::ChangeLossResponse* out) override {
+    return Pass(&Base::Advance, context, in, out);
+  }
+  Reactor* Dismiss(Context* context, const v1::DismissLossRequest* in, v1::ChangeLossResponse* out) override {
+    return Pass(&Base::Dismiss, context, in, out);
+  }
+};
+
 class UsersForwarder final : public Forwarder<v1::Users> {
  public:
   using Forwarder::Forwarder;
@@ -359,6 +378,7 @@ std::vector<std::unique_ptr<grpc::Service>> MakeClusterForwarders(const Forwardi
   services.push_back(std::make_unique<PlacementForwarder>(forwarding));
   services.push_back(std::make_unique<NodesForwarder>(forwarding));
   services.push_back(std::make_unique<JobsForwarder>(forwarding));
+  services.push_back(std::make_unique<LossesForwarder>(forwarding));
   services.push_back(std::make_unique<UsersForwarder>(forwarding));
   services.push_back(std::make_unique<WorkloadForwarder>(forwarding));
   services.push_back(std::make_unique<LoginService>(forwarding));

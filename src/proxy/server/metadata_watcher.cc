@@ -150,6 +150,7 @@ void MetadataWatcher::WatchLoop() {
       reported = false;
     }
     if (!rpc::IsOtherCluster(status)) {
+      cluster_->Explain(status).IgnoreError();
       of_other_clusters.erase(endpoint);
     } else if (of_other_clusters.insert(endpoint).second) {
       LogError("proxy", "does not use the metadata service of another cluster",
@@ -192,6 +193,8 @@ absl::Status MetadataWatcher::WatchOnce(const std::string& endpoint) {
   absl::Status met;
   while (reader->Read(&event)) {
     if (met.ok()) met = cluster_->Meet(event.cluster());
+    if (met.ok() && !event.more() && (event.snapshot() || !event.shards().empty()))
+      met = cluster_->CheckSnapshot(!event.shards().empty());
     if (!met.ok()) {
       context.TryCancel();
       continue;
@@ -282,6 +285,7 @@ bool MetadataWatcher::StreamIsSilent() {
 absl::Status MetadataWatcher::RefreshOnce() {
   v1::GetRoutesRequest request;
   request.set_watches(true);
+  request.set_known_revision(table_->Get()->revision().value());
   request.set_cluster(std::string(cluster_->Get()));
   request.set_feature_level(feature_level_);
   v1::WatchEvent event;
@@ -298,6 +302,7 @@ absl::Status MetadataWatcher::RefreshOnce() {
   if (is_away_) on_away_();
   TERRANE_RETURN_IF_ERROR(cluster_->Explain(status.ok() ? cluster_->Meet(event.cluster()) : status));
   if (!event.on_stream()) {
+    TERRANE_RETURN_IF_ERROR(cluster_->CheckSnapshot(!event.shards().empty()));
     ClusterClock::OfProcess().AwaitFirstAnswer();
     if (event.certificates() == kBoundCertificates) rpc::PeerBindings::OfProcess().Bind();
     blocks_->Apply(event);

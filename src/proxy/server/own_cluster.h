@@ -28,9 +28,13 @@ class OwnCluster {
   // the file durably; an error of the file is logged. An empty name, as from an older service, passes.
   absl::Status Meet(std::string_view cluster);
 
+  // For routes that name all shards or a new one, after Meet. kUnavailable: they have no shard, although the proxy has seen one, also before its
+  // start. Such a service has lost its data, and with it the users.
+  absl::Status CheckSnapshot(bool has_shards);
+
   // Returns `status`, or an error with the way out if it is the refusal of another cluster.
   absl::Status Explain(const absl::Status& status);
-  // That error, if the proxy has not met its own metadata service since. Else OK.
+  // That error or the one of a service without data, if the proxy has not got routes since. Else OK.
   absl::Status LastRefusal() const;
 
  private:
@@ -42,6 +46,8 @@ class OwnCluster {
   ClusterName name_;
   std::once_flag remembered_;
   std::atomic<bool> is_refused_{false};
+  std::atomic<bool> had_shards_{false};
+  std::atomic<bool> is_blank_{false};
 };
 
 }  // namespace terrane::proxy

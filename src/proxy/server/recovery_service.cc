@@ -2,15 +2,19 @@
 
 #include <algorithm>
 
+#include "absl/strings/str_join.h"
 #include "net/rpc/any_method.h"
+#include "net/rpc/leader_client.h"
 #include "net/rpc/reconnect.h"
 #include "net/rpc/unary.h"
 #include "terrane/v1/backup.stubs.h"
+#include "terrane/v1/disasters.stubs.h"
 
 namespace terrane::proxy {
 namespace {
 
 constexpr std::chrono::seconds kTimeForReplica(1);
+constexpr std::chrono::minutes kTimeForRebuild(5);
 
 std::string GroupOf(const std::string& shard) {
   return shard.empty() ? "meta" : shard;
@@ -33,8 +37,12 @@ class RecoveryService final : public v1::Recovery::CallbackService {
  public:
   using Context = grpc::CallbackServerContext;
   RecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata, rpc::ChannelPool* pool,
-                  Executor* workers)
-      : routes_(*routes), metadata_(*metadata), pool_(*pool), workers_(workers) {}
+                  Executor* workers, RebuildHook rebuild_here)
+      : routes_(*routes),
+        metadata_(*metadata),
+        pool_(*pool),
+        workers_(workers),
+        rebuild_here_(std::move(rebuild_here)) {}
 
   grpc::ServerUnaryReactor* Inspect(Context* context, const v1::InspectGroupRequest* request,
                                     v1::InspectGroupResponse* response) override {
@@ -58,6 +66,35 @@ class RecoveryService final : public v1::Recovery::CallbackService {
       const absl::Status status = Ask(request->endpoint(), order, &done);
       // The survivor starts again at once, often before its answer has left.
       return rpc::NobodyAnswered(status) && !rpc::NothingWasSent(status) ? absl::OkStatus() : status;
+    });
+  }
+
+  grpc::ServerUnaryReactor* RebuildMetadata(Context* context, const v1::RebuildMetadataRequest* request,
+                                            v1::RebuildMetadataResponse* response) override {
+    return rpc::RunBlocking(context, workers_, [=, this](const rpc::Call& call) -> absl::Status {
+      v1::RebuildEmptyServiceRequest order;
+      v1::RebuildMetadataRequest& wanted = *order.mutable_request() = *request;
+      const std::shared_ptr<const routing::ChunkMap> map = routes_.Get();
+      for (const auto& [name, shard] : map->shards())
+        wanted.mutable_endpoints()->Add(shard.replicas.begin(), shard.replicas.end());
+      v1::InspectGroupResponse group;
+      TERRANE_RETURN_IF_ERROR(AskAll("", &group));
+      const auto has_leader = [](const v1::InspectedReplica& replica) { return replica.log().has_leader(); };
+      if (std::ranges::any_of(group.replicas(), has_leader)) {
+        rpc::LeaderClient leader(&pool_, metadata_.All());
+        const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* inner) {
+          return v1::MetadataCopies::NewStub(channel)->Rebuild(inner, order, response);
+        };
+        return leader.Call(call.DeadlineOr(kTimeForRebuild), attempt, kTimeForRebuild, /*repeatable=*/false);
+      }
+      for (const v1::InspectedReplica& replica : group.replicas()) {
+        if (replica.log().has_data()) TERRANE_RETURN_IF_ERROR(CheckNeedsRecovery(group, replica.log()));
+      }
+      if (rebuild_here_) return rebuild_here_(wanted, response);
+      return FailedPrecondition(
+          "no metadata node leads at ", absl::StrJoin(metadata_.All(), ", "),
+          ". Start the terrane-meta processes with empty directories, with the id of the cluster as "
+          "--cluster, and without --join. In a cluster of `terrane serve`, give a node as --proxy");
     });
   }
 
@@ -99,13 +136,15 @@ class RecoveryService final : public v1::Recovery::CallbackService {
   const KnownEndpoints& metadata_;
   rpc::ChannelPool& pool_;
   Executor* const workers_;
+  const RebuildHook rebuild_here_;
 };
 
 }  // namespace
 
 std::unique_ptr<grpc::Service> MakeRecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata,
-                                                   rpc::ChannelPool* pool, Executor* workers) {
-  return std::make_unique<RecoveryService>(routes, metadata, pool, workers);
+                                                   rpc::ChannelPool* pool, Executor* workers,
+                                                   RebuildHook rebuild_here) {
+  return std::make_unique<RecoveryService>(routes, metadata, pool, workers, std::move(rebuild_here));
 }
 
 }  // namespace terrane::proxy

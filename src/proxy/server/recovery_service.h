@@ -8,6 +8,7 @@
 #include "common/runtime/executor.h"
 #include "common/runtime/known_endpoints.h"
 #include "net/rpc/channel.h"
+#include "proxy/server/rebuild_hook.h"
 
 namespace grpc {
 class Service;
@@ -17,6 +18,6 @@ namespace terrane::proxy {
 
 // All must outlive the service.
 std::unique_ptr<grpc::Service> MakeRecoveryService(const routing::RouteTable* routes, const KnownEndpoints* metadata,
-                                                   rpc::ChannelPool* pool, Executor* workers);
+                                                   rpc::ChannelPool* pool, Executor* workers, RebuildHook rebuild_here);
 
 }  // namespace terrane::proxy

@@ -270,7 +270,8 @@ class ProxyServerImpl final : public ProxyServer {
     for (auto& service : MakeClusterForwarders(forwarding)) services_.push_back(std::move(service));
     services_.push_back(MakeBackupService(forwarding, host_.table()));
     services_.push_back(MakeBackupJobsService(forwarding, host_.table(), &backup_jobs_));
-    services_.push_back(MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_));
+    services_.push_back(
+        MakeRecoveryService(host_.table(), &metadata_endpoints_, &metadata_pool_, &admin_, options_.rebuild_metadata));
     services_.push_back(MakeDiagnosticsService(forwarding));
     if (options_.listener != nullptr) services_.push_back(health::MakeProcessReportService());
   }

@@ -15,6 +15,7 @@
 #include "common/base/hybrid_clock.h"
 #include "common/limits/feature_level.h"
 #include "net/rpc/credentials.h"
+#include "proxy/server/rebuild_hook.h"
 
 namespace terrane::rpc {
 class SharedListener;
@@ -52,6 +53,7 @@ struct ProxyServerOptions {
   // In a process with several roles: its common server. Null: this proxy has its own address.
   rpc::SharedListener* listener = nullptr;
   HybridClock* hybrid_clock = nullptr;  // of the process, whose shard gets calls without frames; null: its own
+  RebuildHook rebuild_metadata;         // null: the process cannot run a metadata node
 };
 
 // Thread-safe.

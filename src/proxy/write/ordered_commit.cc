@@ -6,6 +6,7 @@
 
 #include "common/base/hybrid_clock.h"
 #include "document/server_timestamps.h"
+#include "net/rpc/retry_id_lifetime.h"
 #include "proxy/global/take_values.h"
 #include "proxy/write/own_transaction.h"
 
@@ -123,7 +124,9 @@ bool OrderedCommit::AddEntries(std::span<const WantedEntry> wanted) {
   for (const std::shared_ptr<const OpenGlobalIndex>& index : collection.global_indexes)
     revision = std::max(revision, index->definition.global().since());
   attempt().WithChanges([&](WriteSet& changes) { changes.NoteEntries(collection.id, revision); });
-  return collection.KnowsGlobalIndexes() && AddAbsentEntries(wanted, &attempt());
+  const auto needs_search = [](const WantedEntry& one) { return LacksLostEntries(*one.index); };
+  return collection.KnowsGlobalIndexes() && std::ranges::none_of(wanted, needs_search) &&
+         AddAbsentEntries(wanted, &attempt());
 }
 
 v1::RetryRecord OrderedCommit::RecordOf(const Write& write, v1::RetryRecord counts) const {

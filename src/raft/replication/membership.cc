@@ -84,6 +84,11 @@ Membership::Sender Membership::Judge(const PeerBatch& batch) const {
   return record.incarnation == 0 ? Sender::kMember : Sender::kOtherDirectory;
 }
 
+bool Membership::MayLackState(const PeerBatch& batch) const {
+  return batch.joining || batch.epoch == kNoEpoch || Joining() || HasEmptyLog() ||
+         RecordOf(core_.configuration(), batch.from).incarnation == batch.start.incarnation;
+}
+
 StartId Membership::HeardOf(ReplicaId id) const {
   const auto it = heard_.find(id);
   return it == heard_.end() ? StartId{} : it->second;

@@ -73,6 +73,13 @@ class Membership {
     kOtherDirectory,  // the configuration names another directory
   };
   Sender Judge(const PeerBatch& batch) const;
+  // What batches say in the place of an epoch while the sender has heard of no leader yet.
+  static constexpr uint32_t kNoEpoch = UINT32_MAX;
+  // A founder writes one entry by itself.
+  bool HasEmptyLog() const { return core_.last_index() <= Position(1); }
+  // For a sender whose state has another epoch: whether one of the two is a new member that has not got the state yet.
+  // Otherwise they belong to two groups with the same name.
+  bool MayLackState(const PeerBatch& batch) const;
 
   // The greatest known start of the directory that the configuration names for `id`. This replica acknowledges it.
   StartId HeardOf(ReplicaId id) const;

@@ -192,6 +192,8 @@ class ReplicatedLog {
     HybridClock* hybrid = nullptr;      // see election_time.h; null: elections carry no time
     FileSystem* file_system = nullptr;  // null: this machine's
     Transport* transport = nullptr;     // required if there are several members; must outlive the log
+    // Of the state; it tells a rebuilt group from the one that it replaces. Must not block. Null: 0.
+    std::function<uint32_t()> epoch;
     // Adds what only the owner knows to this replica's condition. Called a few times a second; must not block.
     std::function<void(v1::ReplicaCondition*)> describe;
     // Called at most once, on any thread: when a write or sync fails, the state machine fails, or this turns out to be

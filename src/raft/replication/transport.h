@@ -41,6 +41,7 @@ struct PeerBatch {
   std::string held_up;  // see raft.proto
   std::optional<v1::ReplicaCondition> condition;
   uint64_t hybrid_time = 0;  // see raft.proto
+  uint32_t epoch = 0;        // see raft.proto
 };
 
 class CheckpointSink;

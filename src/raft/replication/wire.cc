@@ -108,6 +108,7 @@ v1::RaftBatch ToProto(PeerBatch batch) {
   proto.set_feature_level(batch.feature_level);
   proto.set_address(std::move(batch.address));
   proto.set_hybrid_time(batch.hybrid_time);
+  proto.set_epoch(batch.epoch);
   proto.set_held_up(std::move(batch.held_up));
   if (batch.condition) *proto.mutable_condition() = *std::move(batch.condition);
   for (const raft::Message& message : batch.messages) Put(message, proto.add_messages());
@@ -127,6 +128,7 @@ PeerBatch FromProto(v1::RaftBatch* proto) {
   batch.replaced_at = Position(proto->replaced_at());
   batch.address = proto->address();
   batch.hybrid_time = proto->hybrid_time();
+  batch.epoch = proto->epoch();
   batch.held_up = proto->held_up();
   if (proto->has_condition()) batch.condition = proto->condition();
   batch.feature_level = LevelFrom(proto->feature_level());

@@ -26,6 +26,7 @@ absl::StatusOr<v1::NodeHeartbeatResponse> HeartbeatLink::Beat(const NodeFile& fi
                                                               std::chrono::milliseconds limit) {
   request.set_cluster(file.cluster);
   request.set_registered(file.registered);
+  request.set_epoch(file.epoch);
   request.set_could_found(could_found_);
   v1::NodeRecord& node = *request.mutable_node();
   node.set_id(file.id);

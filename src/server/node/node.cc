@@ -6,6 +6,7 @@
 #include <future>
 #include <thread>
 
+#include "absl/cleanup/cleanup.h"
 #include "absl/strings/str_join.h"
 #include "common/base/endpoint.h"
 #include "common/base/hybrid_clock.h"
@@ -18,6 +19,7 @@
 #include "common/runtime/known_endpoints.h"
 #include "common/runtime/logging.h"
 #include "common/runtime/process.h"
+#include "metadata/rebuild/rebuild.h"
 #include "metadata/state/node_records.h"
 #include "net/frames/sockets.h"
 #include "net/rpc/shared_listener.h"
@@ -222,7 +224,7 @@ class NodeImpl final : public Node {
             {{"shard", file.shard}, {"metadata", file.metadata_folder.empty() ? "no" : "yes"}});
     const std::vector<std::string> discarded = file.DiscardedFolders();
     if (std::ranges::count(discarded, shard_folder_) > 0) StopRole(&shard_);
-    if (file.metadata_folder.empty()) StopRole(&metadata_);
+    if (file.metadata_folder.empty() || std::ranges::count(discarded, file.metadata_folder) > 0) StopRole(&metadata_);
     absl::Status status = RemoveFrom(options_.directory, discarded);
     // Before a new role uses a folder of the same name.
     if (status.ok()) status = stored_->Change([](NodeFile* stored) { stored->discarded.clear(); });
@@ -230,6 +232,44 @@ class NodeImpl final : public Node {
     if (status.ok() && !file.shard.empty() && !shard_) status = StartShard(file);
     if (!status.ok()) EndRefused("node", "cannot take its roles", status);
     addresses_->SetOwn(OwnAddresses(file));
+    if (metadata_) metadata_->NoteEpoch(file.epoch);
+  }
+
+  absl::Status LeaveMetadata(uint32_t epoch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+    TERRANE_RETURN_IF_ERROR(stored_->Change([epoch](NodeFile* file) { *file = LeaveReplacedService(*file, epoch); }));
+    ChangeRoles();
+    return absl::OkStatus();
+  }
+
+  absl::Status RebuildMetadata(v1::RebuildMetadataRequest request, v1::RebuildMetadataResponse* response) {
+    if (rebuilds_.exchange(true)) return FailedPrecondition("this node rebuilds the metadata already");
+    const absl::Cleanup done = [this] { rebuilds_ = false; };
+    request.add_endpoints(file_.address);
+    for (const std::string& seed : options_.join) request.add_endpoints(seed);
+    rpc::ChannelPool pool({.tls = options_.tls, .hybrid_clock = &hybrid_, .listener = listener_.get()});
+    TERRANE_ASSIGN_OR_RETURN(metadata::RebuiltMetadata rebuilt,
+                             metadata::RebuildFromShards(&pool, &hybrid_, file_.cluster, request));
+    *response = std::move(rebuilt.report);
+    if (request.dry_run()) return absl::OkStatus();
+    const MutexLock lock(change_mutex_);
+    if (stopped_) return Unavailable("the node stops; repeat the command");
+    TERRANE_RETURN_IF_ERROR(LeaveMetadata(response->epoch()));
+    // A start after a crash removes the folder, unless the state is in it.
+    TERRANE_RETURN_IF_ERROR(stored_->Change([](NodeFile* file) { file->discarded = NodeFile::kMetadataFolder; }));
+    TERRANE_RETURN_IF_ERROR(RemoveFrom(options_.directory, {NodeFile::kMetadataFolder}));
+    NodeFile founder = stored_->Get();
+    founder.metadata_folder = NodeFile::kMetadataFolder;
+    TERRANE_RETURN_IF_ERROR(StartMetadata(founder, std::move(rebuilt.state)));
+    TERRANE_RETURN_IF_ERROR(stored_->Change([](NodeFile* file) {
+      file->metadata_folder = NodeFile::kMetadataFolder;
+      file->metadata_contacts.clear();
+      file->discarded.clear();
+      file->member = true;
+    }));
+    addresses_->SetOwn(OwnAddresses(founder));
+    heartbeats_->SetMetadata({file_.address});
+    proxy_->SetMetadata({file_.address});
+    return absl::OkStatus();
   }
 
   // The metadata node has marked its directory as unusable. Its next start begins again from the peers.
@@ -350,7 +390,9 @@ class NodeImpl final : public Node {
     options_.start_again();
   }
 
-  absl::Status StartMetadata(const NodeFile& file) ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+  // `rebuilt` is the state with which it founds a new group.
+  absl::Status StartMetadata(const NodeFile& file, std::optional<v1::MetadataState> rebuilt = std::nullopt)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
     metadata::MetadataServerOptions options = options_.metadata;
     options.directory = options_.directory / file.metadata_folder / "data";
     options.listen = options_.listen;
@@ -358,18 +400,28 @@ class NodeImpl final : public Node {
     options.cluster = file.cluster;
     options.replica = ReplicaId(file.number);
     options.members = MembersWith(file, file.metadata_members);
-    options.join = file.member || !file.metadata_members.empty();
+    options.join = !rebuilt && (file.member || !file.metadata_members.empty());
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
     options.peers = &peers_;
     options.shares_disk = !options_.on_one_machine;
-    options.expects_shard = !options.join && !file.shard.empty();
+    options.expects_shard = !rebuilt && !options.join && !file.shard.empty();
+    options.rebuilt = std::move(rebuilt);
     options.start_again = [this, life = ++metadata_lives_] {
       Later([this, life]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) { ReplaceMetadata(life); });
     };
+    options.on_replaced = [this, life = metadata_lives_](uint32_t epoch) {
+      Later([this, life, epoch]() ABSL_EXCLUSIVE_LOCKS_REQUIRED(change_mutex_) {
+        if (life != metadata_lives_) return;
+        LogWarn("node", "drops its metadata node, because the service was rebuilt", {{"epoch", epoch}});
+        if (const absl::Status left = LeaveMetadata(epoch); !left.ok())
+          EndRefused("node", "cannot take its roles", left);
+      });
+    };
     options.start_alone = options_.start_again;
     TERRANE_ASSIGN_OR_RETURN(auto started, metadata::MetadataServer::Start(std::move(options)));
+    started->NoteEpoch(file.epoch);
     const WriterLock lock(roles_mutex_);
     metadata_ = std::move(started);
     return absl::OkStatus();
@@ -412,6 +464,10 @@ class NodeImpl final : public Node {
     options.tls = options_.tls;
     options.listener = listener_.get();
     options.hybrid_clock = &hybrid_;
+    options.rebuild_metadata = [this](const v1::RebuildMetadataRequest& request,
+                                      v1::RebuildMetadataResponse* response) {
+      return RebuildMetadata(request, response);
+    };
     TERRANE_ASSIGN_OR_RETURN(proxy_, proxy::ProxyServer::Start(std::move(options)));
     return absl::OkStatus();
   }
@@ -534,6 +590,7 @@ class NodeImpl final : public Node {
   // While this node of an existing cluster starts for the first time and begins a shard.
   std::atomic<bool> begins_shard_{false};
   std::atomic<bool> started_{false};
+  std::atomic<bool> rebuilds_{false};
   std::atomic<bool> claimed_{false};  // by another cluster
   Executor changes_{"roles", 1};
 };

@@ -70,7 +70,7 @@ absl::StatusOr<NodeFile> NodeFile::Load(const std::filesystem::path& directory) 
   const bool good =
       format >= 1 && !file.cluster.empty() && (format > 1 || !file.shard.empty()) &&
       file.shard.empty() == file.shard_folder.empty() && read_if_there("address-version", &file.address_version) &&
-      read_if_there("in-metadata-since", &file.in_metadata_since) &&
+      read_if_there("in-metadata-since", &file.in_metadata_since) && read_if_there("epoch", &file.epoch) &&
       read_if_there("in-shard-since", &file.in_shard_since) && absl::SimpleAtoi(values["number"], &file.number) &&
       absl::SimpleAtoi(values["replaces"], &file.replaces) &&
       ReadMembers(values["metadata-members"], &file.metadata_members) &&
@@ -97,7 +97,7 @@ std::string NodeFile::ToText() const {
                 "\nmetadata-contacts=", WriteMembers(metadata_contacts), "\nclaim=", kClaims[static_cast<int>(claim)],
                 "\nid=", id, "\nregistered=", registered ? 1 : 0, "\naddress-version=", address_version,
                 "\nbegins-shard=", begins_shard ? 1 : 0, "\nin-metadata-since=", in_metadata_since,
-                "\nin-shard-since=", in_shard_since, "\n");
+                "\nin-shard-since=", in_shard_since, epoch == 0 ? "" : StrCat("\nepoch=", epoch), "\n");
 }
 
 void NodeFile::SetAddress(const std::string& now_at) {

@@ -49,12 +49,15 @@ struct NodeFile {
   // Positions in the logs of its groups at which the metadata service has listed it as a member. 0: not yet.
   uint64_t in_metadata_since = 0;
   uint64_t in_shard_since = 0;
+  uint32_t epoch = 0;  // the latest one of the metadata service that it knows
 
   // Also gives a file its id.
   void SetAddress(const std::string& now_at);
 
   // The cluster began with this node.
-  bool IsFounder() const { return !metadata_folder.empty() && metadata_members.empty() && shard_members.empty(); }
+  bool IsFounder() const {
+    return epoch == 0 && !metadata_folder.empty() && metadata_members.empty() && shard_members.empty();
+  }
 
   std::vector<std::string> DiscardedFolders() const;
 

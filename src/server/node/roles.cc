@@ -67,6 +67,7 @@ void FollowShards(const v1::NodeHeartbeatResponse& answer, NodeFile* file) {
 
 NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
   file.registered = true;
+  file.epoch = std::max(file.epoch, answer.epoch());
   file.number = answer.node().number();
   if (!file.metadata_folder.empty() && answer.metadata().has_node() && file.in_metadata_since == 0)
     file.in_metadata_since = answer.metadata().configuration();
@@ -78,7 +79,24 @@ NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer)
   return file;
 }
 
+NodeFile LeaveReplacedService(NodeFile file, uint32_t epoch) {
+  if (!file.metadata_folder.empty()) Discard(&file.metadata_folder, &file);
+  if (!file.metadata_members.empty()) file.metadata_contacts = std::exchange(file.metadata_members, {});
+  file.in_metadata_since = 0;
+  file.epoch = std::max(file.epoch, epoch);
+  return file;
+}
+
 NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
+  if (answer.epoch() > file.epoch) {
+    if (answer.metadata().configuration() == 0) return file;
+    // If the new group lists the node, its metadata node finds out by itself to which group its data belongs.
+    if (!answer.metadata().has_node()) {
+      file = LeaveReplacedService(std::move(file), answer.epoch());
+      file.metadata_contacts = OthersIn(answer.metadata(), file.number);
+    }
+    file.in_metadata_since = 0;
+  }
   file = NoteMemberships(std::move(file), answer);
   if (answer.node().stage() != v1::NodeRecord::ACTIVE) return file;  // it ends soon, and needs no other roles before
   NodeFile next = file;
@@ -89,7 +107,8 @@ NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer) {
 }
 
 bool HaveSameRoles(const NodeFile& a, const NodeFile& b) {
-  return a.shard == b.shard && a.metadata_folder == b.metadata_folder && a.discarded == b.discarded;
+  return a.shard == b.shard && a.metadata_folder == b.metadata_folder && a.discarded == b.discarded &&
+         a.epoch == b.epoch;
 }
 
 }  // namespace terrane::node

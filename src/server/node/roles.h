@@ -9,6 +9,9 @@ namespace terrane::node {
 // Notes since when the groups of the node's roles have listed it, and changes no role.
 NodeFile NoteMemberships(NodeFile file, const v1::NodeHeartbeatResponse& answer);
 
+// The node gives up its metadata node, with its data, because the service was rebuilt with this epoch.
+NodeFile LeaveReplacedService(NodeFile file, uint32_t epoch);
+
 // The file as it should be after this answer to a heartbeat that has reported `file`. A node gives up a role, with its data,
 // only if the group has had it as a member, and a later committed change has removed it.
 NodeFile FollowGroups(NodeFile file, const v1::NodeHeartbeatResponse& answer);

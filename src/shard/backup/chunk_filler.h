@@ -8,7 +8,7 @@
 #include <memory>
 #include <span>
 
-#include "migration/transfer/packed_records.h"
+#include "common/base/packed_records.h"
 #include "shard/backup/job_files.h"
 #include "shard/core.h"
 

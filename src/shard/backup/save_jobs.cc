@@ -6,10 +6,10 @@
 
 #include "absl/functional/function_ref.h"
 #include "common/base/hybrid_clock.h"
+#include "common/base/packed_records.h"
 #include "common/base/status.h"
 #include "common/base/time_text.h"
 #include "migration/ownership/convert.h"
-#include "migration/transfer/packed_records.h"
 #include "shard/backup/chunk_snapshot.h"
 #include "shard/oplog_times.h"
 #include "storage/archive/run_jobs.h"
@@ -129,12 +129,41 @@ absl::Status SaveDocuments(const storage::ReadView& view, const v1::Chunk& chunk
   return CheckReadDocuments(read.documents, running);
 }
 
+// Not the statements of a bulk, and not a write that is a transaction only because of its entries in global indexes.
+bool IsSeenAsOneCommit(const v1::WriteEntry& part) {
+  return std::ranges::any_of(part.changes(), [&part](const v1::Change& change) {
+    return change.half_of_move() != v1::ChangeNote::NOTHING ||
+           (part.has_author() ? !part.author().lsid().empty() : change.batch() == 0);
+  });
+}
+
 class ChangeFileWriter {
  public:
-  explicit ChangeFileWriter(JobFiles* files) : files_(*files) {}
+  ChangeFileWriter(JobFiles* files, bool tells_commits) : files_(*files), tells_commits_(tells_commits) {}
+
+  // Call it before the entry's changes. Those of a commit over several shards then name its time.
+  void BeginEntry(const v1::OplogEntry& entry) {
+    if (!tells_commits_) return;
+    commit_time_ = 0;
+    if (std::ranges::none_of(entry.parts(), IsSeenAsOneCommit)) return;
+    commit_time_ = entry.commit_time();
+    for (const v1::WriteEntry& part : entry.parts()) {
+      for (const v1::Change& change : part.changes()) {
+        v1::RetryRecord record;
+        if (!record.ParseFromString(change.retry()) || record.prepared().commit_time() != entry.hybrid_time()) continue;
+        v1::ShardChangeFile told;
+        told.add_outcomes()->set_time(commit_time_ = entry.hybrid_time());
+        *told.mutable_outcomes(0)->mutable_other_shards() = record.prepared().shards();
+        told.AppendToString(&content_);
+      }
+    }
+  }
+
+  bool is_in_commit() const { return commit_time_ != 0; }
 
   absl::Status Add(const LoggedChange& logged) {
-    TERRANE_ASSIGN_OR_RETURN(const storage::Digest difference, logged.Difference());
+    TERRANE_ASSIGN_OR_RETURN(const storage::Digest difference,
+                             tells_commits_ ? storage::Digest() : logged.Difference());
     v1::ShardChangeFile::Change& change = *one_.mutable_changes(0);
     change.set_collection_id(logged.collection);
     change.set_shard_key(logged.change.shard_key());
@@ -143,6 +172,8 @@ class ChangeFileWriter {
     change.set_order(order_++);
     change.set_document(logged.change.deleted() ? "" : logged.change.document());
     storage::ToProto(difference, change.mutable_difference());
+    change.set_commit_time(commit_time_);
+    change.set_has_new_key(tells_commits_ && logged.change.half_of_move() != v1::ChangeNote::NOTHING);
     one_.AppendToString(&content_);  // protobuf reads a row of messages as one
     collections_.insert(logged.collection);
     ++records_;
@@ -169,6 +200,8 @@ class ChangeFileWriter {
   }
 
   JobFiles& files_;
+  const bool tells_commits_;
+  uint64_t commit_time_ = 0;
   v1::ShardChangeFile one_ = WithOneChange();
   std::string content_;
   std::set<uint32_t> collections_;
@@ -199,16 +232,20 @@ absl::Status SaveChanges(const storage::ReadView& view, const v1::SaveChangesReq
     return time > request.after() && time <= request.until() &&
            std::ranges::binary_search(request.collections(), collection);
   };
-  ChangeFileWriter writer(&files);
+  ChangeFileWriter writer(&files, request.tells_commits());
   const auto save = [&](const v1::OplogEntry& entry) -> absl::Status {
-    if (entry.origin() != 0) return absl::OkStatus();  // the source of the move has these changes
-    if (entry.has_ingest() && is_wanted(entry.collection_id(), entry.hybrid_time()))
+    // The source of the move has these changes, unless it is lost.
+    if (entry.origin() != 0 && !request.tells_commits()) return absl::OkStatus();
+    writer.BeginEntry(entry);
+    if (entry.has_ingest() && !request.tells_commits() && is_wanted(entry.collection_id(), entry.hybrid_time()))
       return absl::OutOfRangeError("a restore has loaded documents into it");
     return VisitLoggedChanges(entry, [&](const LoggedChange& logged) {
-      return is_wanted(logged.collection, logged.time) ? writer.Add(logged) : absl::OkStatus();
+      const bool is_told = writer.is_in_commit() && logged.time > request.after();
+      return is_told || is_wanted(logged.collection, logged.time) ? writer.Add(logged) : absl::OkStatus();
     });
   };
-  TERRANE_RETURN_IF_ERROR(VisitEntriesAfter(view, request.after(), last, files, save));
+  TERRANE_RETURN_IF_ERROR(
+      VisitEntriesAfter(view, request.after(), request.tells_commits() ? view.AppliedPosition() : last, files, save));
   return writer.Flush();
 }
 

@@ -98,6 +98,8 @@ absl::StatusOr<v1::IndexesStatus> IndexBuilder::Set(const v1::SetIndexesStep& st
   // A standby may share its copy with chunks that this shard owns.
   const auto is_target = [](const OwnedChunk* chunk) { return chunk->state == ChunkState::kImporting; };
   if (report.pace && !std::ranges::all_of(core_.applier->View()->OfCopy(copy), is_target)) report.pace->clear_paused();
+  if (step.paused()) report.pace = report.pace.value_or(v1::MovePace());
+  if (step.paused()) report.pace->set_paused(true);
   loop_->Poke();
   if (!report.pace || !report.pace->paused()) status.set_left_ms(report.left_ms);
   status.set_waiting(report.waiting);

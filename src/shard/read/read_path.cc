@@ -161,7 +161,7 @@ void ReadPath::AddOthers(const Routes& others, Begun* begun) const {
     const RequestRoute right{CollectionId(begun->route->collection_id()), CopyId(other.copy_id()), Token(other.token()),
                              begun->route->frozen()};
     const KeyRange& keys = begun->wanted.ranges.emplace_back(SearchedRange{right.copy, FromProto(other.range())}).keys;
-    if (keys.Empty() || !begun->ownership->Check(right, keys, like_write).serves()) continue;
+    if (keys.Empty() || !MayServe(*core_, begun->ownership->Check(right, keys, like_write))) continue;
     if (core_->counts->load.Wants()) core_->counts->load.Add(right.copy, keys.min, keys == RangeOfKey(keys.min));
     begun->owned.emplace_back(begun->wanted.ranges.size() - 1, right);
     if (begun->copies.back() != right.copy) begun->copies.push_back(right.copy);

@@ -12,6 +12,7 @@
 #include "net/rpc/peer_bindings.h"
 #include "net/rpc/status.h"
 #include "shard/server/replica_changes.h"
+#include "shard/window_leases.h"
 
 namespace terrane::shard {
 namespace v1 = terrane::v1;
@@ -168,6 +169,7 @@ v1::ShardReplica* Attendance::AddMember(const replication::MemberStatus& member,
 void Attendance::Beat() {
   v1::ShardHeartbeatRequest request;
   request.set_shard(core_->shard);
+  request.set_cluster(options_.registration.cluster());
   request.set_leader_endpoint(options_.endpoint);
   *request.mutable_statistics() = statistics_->Collect();
   *request.mutable_statistics()->mutable_fsync_locks() = core_->applier->fsync_locks().Get().ids();
@@ -188,6 +190,7 @@ void Attendance::Beat() {
   if (!std::exchange(beat_failed_, !answer.ok()) && !answer.ok() && !absl::IsCancelled(answer.status()))
     LogWarn("shard", "the metadata service does not take the heartbeat; trying again", {{"status", answer.status()}});
   if (!answer.ok()) return;
+  if (answer->renews_leases() && core_->leases != nullptr) core_->leases->RenewAll(sent);
   writes_are_locked_ = answer->writes_are_locked();
   archived_ms_ = answer->archived_ms();
   core_->proposer->SetLane(LaneOf(answer->time_lane()));

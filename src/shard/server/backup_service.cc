@@ -1,5 +1,9 @@
 #include "shard/server/backup_service.h"
 
+#include <algorithm>
+#include <functional>
+
+#include "cluster/routing/unique_values.h"
 #include "migration/ownership/convert.h"
 #include "net/rpc/stream.h"
 #include "shard/backup/chunk_snapshot.h"
@@ -15,14 +19,16 @@ constexpr size_t kBackupPartBytes = size_t{1} << 20;
 constexpr std::chrono::seconds kTimeToApplyAnswered(5);
 
 absl::Status SendChunk(const storage::ReadView& view, const terrane::v1::Chunk& chunk, int index,
-                       const storage::Digest& running, BackupStream& stream) {
+                       const storage::Digest& running, const std::function<bool(std::string_view)>& is_wanted,
+                       BackupStream& stream) {
   storage::ChunkDigest read;
   terrane::v1::BackupPart part;
   part.set_chunk(index);
   const auto cursor = view.Documents(CopyId(chunk.copy_id()), FromProto(chunk.range()), /*for_scan=*/true);
   for (; cursor->Valid(); cursor->Next()) {
     read.AddDocument(cursor->shard_key(), cursor->id(), cursor->document());
-    part.mutable_documents()->append(cursor->document());
+    if (stream.cancelled()) return absl::CancelledError("the reader has gone");
+    if (is_wanted(cursor->document())) part.mutable_documents()->append(cursor->document());
     if (part.documents().size() < kBackupPartBytes) continue;
     if (!stream.Write(std::exchange(part, {}))) return absl::CancelledError("the reader has gone");
     part.set_chunk(index);
@@ -37,9 +43,15 @@ absl::Status SendChunks(const Core& core, const terrane::v1::ShardBackupRequest&
   TERRANE_RETURN_IF_ERROR(core.proposer->ServingTerm().status());
   TERRANE_RETURN_IF_ERROR(AwaitAnswered(core, kTimeToApplyAnswered));
   TERRANE_ASSIGN_OR_RETURN(const ChunkSnapshot snapshot, TakeChunkSnapshot(*core.store, request.chunks()));
+  TERRANE_ASSIGN_OR_RETURN(const auto values, routing::UniqueValues::Of(request.wanted().indexes()));
+  const auto is_wanted = [&](std::string_view document) {
+    return !request.has_wanted() || std::ranges::any_of(values.In(document), [&request](const auto& value) {
+      return std::ranges::binary_search(request.wanted().hashes(), value.Hash());
+    });
+  };
   for (int i = 0; i < request.chunks_size(); ++i)
     TERRANE_RETURN_IF_ERROR(
-        SendChunk(*snapshot.view, request.chunks(i), i, snapshot.digests[static_cast<size_t>(i)], stream));
+        SendChunk(*snapshot.view, request.chunks(i), i, snapshot.digests[static_cast<size_t>(i)], is_wanted, stream));
   return absl::OkStatus();
 }
 

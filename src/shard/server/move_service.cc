@@ -103,6 +103,28 @@ class MoveService final : public v1::ShardMove::CallbackService {
     *entry.mutable_own_copy() = request->entry();
     return Step(context, std::move(entry), request->entry().move(), response);
   }
+  ServerUnaryReactor* TakeBack(CallbackServerContext* context, const v1::TakeBackStep* request,
+                               v1::StepResponse* response) override {
+    return rpc::RunBlocking(context, steps_, [=, this](const rpc::Call& call) -> absl::Status {
+      const v1::TakeBack& step = request->entry();
+      const CopyId copy(step.copy_id());
+      imports_.AttemptEnded(FromProto(step.move()), copy);
+      v1::ShardEntry entry;
+      *entry.mutable_take_back() = step;
+      const auto time = call.DeadlineOr(std::chrono::seconds(5)) - core_.clock->Now();
+      TERRANE_ASSIGN_OR_RETURN(const EntryResult result, core_.proposer->ProposeAndWait(std::move(entry), time));
+      const std::shared_ptr<const Ownership> ownership = core_.applier->View();
+      if (const OwnedChunk* const chunk = ownership->At(copy, step.range().min()))
+        response->set_complete_time(chunk->complete_time);
+      return Fill(result, FromProto(step.move()), response);
+    });
+  }
+  ServerUnaryReactor* GiveUp(CallbackServerContext* context, const v1::GiveUpStep* request,
+                             v1::StepResponse* response) override {
+    v1::ShardEntry entry;
+    *entry.mutable_give_up_copy() = request->entry();
+    return Step(context, std::move(entry), request->entry().move(), response);
+  }
 
   ServerUnaryReactor* DropEmpty(CallbackServerContext* context, const v1::DropEmptyStep* request,
                                 v1::StepResponse* response) override {

@@ -24,12 +24,14 @@
 #include "shard/server/damage_handler.h"
 #include "shard/server/group_link.h"
 #include "shard/server/local_replica.h"
+#include "shard/server/outage_guard.h"
 #include "shard/server/rejoin.h"
 #include "shard/server/services.h"
 #include "shard/server/space_watch.h"
 #include "shard/server/transfers.h"
 #include "shard/server/upkeep.h"
 #include "shard/transaction/other_shards.h"
+#include "shard/window_leases.h"
 
 namespace terrane::shard {
 namespace {
@@ -55,8 +57,8 @@ class ShardServerImpl final : public ShardServer {
         metadata_endpoints_(options_.metadata, options_.directory / "metadata-nodes"),
         pool_(Channels()),
         peer_pool_(Channels(options_.shard)),
-        metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
-        outcome_metadata_(MetadataLink::Connect(metadata_endpoints_.All(), Channels())),
+        metadata_(LinkToMetadata()),
+        outcome_metadata_(LinkToMetadata()),
         others_(outcome_metadata_.get(), &pool_) {}
   ~ShardServerImpl() override { Stop(); }
 
@@ -119,6 +121,7 @@ class ShardServerImpl final : public ShardServer {
         {[this] { return LinkClock(); }, [this] { clock_link_.reset(); }},
         {[this] { return group_.HasPeers() ? OpenLog(group_.cluster()) : absl::OkStatus(); }, nullptr},
         {[this] { return WatchCluster(); }, [this] { watch_.Stop(); }},
+        {[this] { return GuardAgainstOutages(); }, [this] { guard_.reset(); }},
         {[this] { return StartUpkeep(); },
          [this] {
            metrics_.reset();
@@ -130,6 +133,13 @@ class ShardServerImpl final : public ShardServer {
 
   rpc::ChannelOptions Channels(const std::string& shard = "") {
     return {.tls = options_.tls, .hybrid_clock = hybrid_, .listener = options_.listener, .shard = shard};
+  }
+
+  // Its calls begin when the host is open.
+  std::unique_ptr<MetadataLink> LinkToMetadata() {
+    return MetadataLink::Connect(metadata_endpoints_.All(), Channels(), [this] {
+      return MetadataLink::Known{.epoch = host().applier().View()->epoch(), .copy_revision = kept_.revision()};
+    });
   }
 
   ShardHost& host() const { return replica_.host(); }
@@ -151,6 +161,7 @@ class ShardServerImpl final : public ShardServer {
     };
     TERRANE_RETURN_IF_ERROR(replica_.OpenHost(std::move(options)));
     Core& core = *host().mutable_core();
+    core.leases = &leases_;
     core.ask_metadata = [this] { watch_.AskForOutcomes(); };
     core.report_members = [this] { watch_.SendHeartbeat(); };
     core.list_prepared = [this](const std::string& shard) { return others_.ListPrepared(shard); };
@@ -236,6 +247,11 @@ class ShardServerImpl final : public ShardServer {
     return absl::OkStatus();
   }
 
+  absl::Status GuardAgainstOutages() {
+    guard_.emplace(&host().core(), &group_.name(), &metadata_endpoints_, &pool_, &kept_);
+    return absl::OkStatus();
+  }
+
   absl::Status StartUpkeep() {
     upkeep_.Start(&host(), transfers_.files(), &watch_.attendance(),
                   {.oplog_age = options_.keep_changes,
@@ -255,6 +271,8 @@ class ShardServerImpl final : public ShardServer {
   HybridClock own_hybrid_;
   HybridClock* const hybrid_;
   KnownEndpoints metadata_endpoints_;
+  KeptMetadata kept_{options_.directory};
+  WindowLeases leases_;
   ServiceExecutors executors_;
   rpc::ChannelPool pool_;
   rpc::ChannelPool peer_pool_;  // for the other replicas of this shard
@@ -275,9 +293,12 @@ class ShardServerImpl final : public ShardServer {
                                     .pool = &pool_,
                                     .replica = &replica_,
                                     .transfers = &transfers_,
-                                    .cluster = &group_.name()}};
+                                    .cluster = &group_.name(),
+                                    .kept = &kept_,
+                                    .on_metadata = std::bind_front(&ShardServerImpl::SetMetadata, this)}};
   std::optional<rpc::ClockLink> clock_link_;
   ClusterWatch watch_;
+  std::optional<OutageGuard> guard_;
   Upkeep upkeep_;
   std::optional<metrics::Source> metrics_;
   Parts parts_{AllParts()};

@@ -12,6 +12,7 @@
 #include "shard/server/admin_service.h"
 #include "shard/server/backup_service.h"
 #include "shard/server/change_service.h"
+#include "shard/server/disaster_services.h"
 #include "shard/server/document_service.h"
 #include "shard/server/move_service.h"
 #include "shard/server/transaction_service.h"
@@ -83,6 +84,15 @@ void Services::MakeServices(std::function<std::string()> waiting) {
   services_.push_back(MakeChangeService(core, &executors.changes));
   services_.push_back(MakeTransactionService(core));
   services_.push_back(MakeFileService(files));
+  services_.push_back(MakeEpochService({.core = core,
+                                        .cluster = uses_.cluster,
+                                        .kept = uses_.kept,
+                                        .imports = uses_.transfers->imports(),
+                                        .workers = &executors.steps,
+                                        .replica = options.replica,
+                                        .endpoint = [this] { return AdvertisedAddress(); },
+                                        .on_metadata = uses_.on_metadata}));
+  services_.push_back(MakeLeaseService(core));
   if (options.listener == nullptr) services_.push_back(health::MakeProcessReportService());
 }
 

@@ -21,6 +21,7 @@
 #include "shard/jobs/index_builder.h"
 #include "shard/jobs/splitter.h"
 #include "shard/server/backup_jobs_service.h"
+#include "shard/server/kept_metadata.h"
 #include "shard/server/local_replica.h"
 #include "shard/server/server.h"
 #include "shard/server/slow_requests.h"
@@ -51,6 +52,8 @@ class Services {
     const LocalReplica* replica = nullptr;
     const Transfers* transfers = nullptr;
     const ClusterName* cluster = nullptr;
+    const KeptMetadata* kept = nullptr;
+    std::function<void(std::vector<std::string>)> on_metadata;  // as in EpochServiceUses
   };
   explicit Services(const Uses& uses);
   ~Services();

@@ -160,6 +160,9 @@ class Applier : public replication::StateMachine {
   void ApplyRaiseLevel(Position position, const terrane::v1::RaiseLevel& entry, replication::ApplyResult* result);
   void ApplyRelease(Position position, const terrane::v1::ShardEntry& entry, replication::ApplyResult* result);
   void ApplyDropCopy(Position position, const terrane::v1::DropCopy& entry, replication::ApplyResult* result);
+  void ApplyTakeBack(Position position, const terrane::v1::TakeBack& entry, replication::ApplyResult* result);
+  absl::Status ApplySettleEpoch(Position position, const terrane::v1::SettleEpoch& entry,
+                                replication::ApplyResult* result);
   void NoteArrival(const terrane::v1::CompleteEntry& entry);
   void ApplyComplete(Position position, const terrane::v1::CompleteEntry& entry, replication::ApplyResult* result);
 

@@ -32,7 +32,8 @@ std::optional<CopyId> CopyUsedBy(const v1::ShardEntry& entry) {
   for (const uint32_t copy :
        {entry.import_batch().copy_id(), entry.begin_range_repair().copy_id(), entry.complete().copy_id(),
         entry.end_attempt().copy_id(), entry.drop_copy().copy_id(), entry.set_indexes().copy_id(),
-        entry.index_range().copy_id(), entry.keep_view().copy_id(), entry.begin_index_build().copy_id()}) {
+        entry.index_range().copy_id(), entry.keep_view().copy_id(), entry.begin_index_build().copy_id(),
+        entry.take_back().copy_id(), entry.give_up_copy().copy_id()}) {
     if (copy != 0) return CopyId(copy);
   }
   return std::nullopt;
@@ -44,8 +45,13 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
   v1::ShardEntry* const entry = &effects->entry;
   if (const std::optional<CopyId> copy = entry->has_write() ? std::nullopt : CopyUsedBy(*entry))
     TERRANE_RETURN_IF_ERROR(SettleSegments(position, copy, /*only_documents=*/true));
+  if (std::optional<EntryResult> refusal = ownership_.RefuseIfOfEarlierEpoch(*entry)) {
+    Answer(*std::move(refusal), result);
+    return absl::OkStatus();
+  }
   if (RefuseIfLocked(*entry, result)) return absl::OkStatus();
-  if (entry->has_release_copy() || entry->has_drop_copy()) last_departure_ = position.value();
+  if (entry->has_release_copy() || entry->has_drop_copy() || entry->has_give_up_copy() || entry->has_settle_epoch())
+    last_departure_ = position.value();
   switch (entry->entry_case()) {
     case v1::ShardEntry::kWrite:
       return effects->is_computed ? ApplyWrite(position, effects, result) : ApplyCappedWrite(position, effects, result);
@@ -75,6 +81,7 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
       ApplyComplete(position, entry->complete(), result);
       break;
     case v1::ShardEntry::kCreateChunk:
+      if (feature_level() < kVersion03Level) entry->mutable_create_chunk()->clear_replaces();
       Answer(ownership_.ApplyCreateChunk(entry->create_chunk(), position), result);
       if (entry->create_chunk().has_schema()) return SetFirstSchema(position, entry->create_chunk().schema());
       break;
@@ -150,6 +157,17 @@ absl::Status Applier::ApplyEntry(Position position, EntryEffects* effects, Apply
     case v1::ShardEntry::kFsyncLocks:
       fsync_locks_.Apply(entry->fsync_locks(), batch_.get());
       break;
+    case v1::ShardEntry::kTakeBack:
+      ApplyTakeBack(position, entry->take_back(), result);
+      break;
+    case v1::ShardEntry::kGiveUpCopy:
+      Answer(ownership_.ApplyGiveUp(entry->give_up_copy(), position), result);
+      break;
+    case v1::ShardEntry::kBeginEpoch:
+      Answer(ownership_.ApplyBeginEpoch(entry->begin_epoch(), position), result);
+      break;
+    case v1::ShardEntry::kSettleEpoch:
+      return ApplySettleEpoch(position, entry->settle_epoch(), result);
     case v1::ShardEntry::kIngestSegment:  // Apply() passes it to ApplyIngest
     case v1::ShardEntry::ENTRY_NOT_SET:
       return Internal("entry ", position.value(), " must be applied by Apply() itself");
@@ -161,6 +179,8 @@ void Applier::ApplyFence(Position position, const v1::ShardEntry& entry, ApplyRe
   const v1::FenceEntry& fence = entry.fence();
   EntryResult outcome = ownership_.ApplyFence(fence, position);
   if (outcome.outcome == Outcome::kApplied) {
+    if (feature_level() >= kVersion03Level)
+      ownership_.NoteCompleteTime(CopyId(fence.copy_id()), fence.range().min(), entry.hybrid_time());
     v1::OplogEntry oplog;
     oplog.set_hybrid_time(entry.hybrid_time());
     oplog.set_collection_id(fence.collection_id());
@@ -214,6 +234,22 @@ void Applier::ApplyDropCopy(Position position, const v1::DropCopy& entry, ApplyR
   EntryResult outcome = ownership_.ApplyDropCopy(entry, position);
   if (outcome.outcome == Outcome::kApplied && keeps_records) dropped_records_.Add(entry, batch_.get());
   Answer(std::move(outcome), entry.move(), result);
+}
+
+void Applier::ApplyTakeBack(Position position, const v1::TakeBack& entry, ApplyResult* result) {
+  EntryResult outcome = ownership_.ApplyTakeBack(entry, position);
+  if (outcome.outcome == Outcome::kApplied) {
+    history_.NoteArrival(CollectionId(entry.collection_id()), FromProto(entry.range()), entry_time_, std::nullopt);
+    history_.SetImports(ImportsOf(ownership_, options_.shard, feature_level()));
+  }
+  Answer(std::move(outcome), result);
+}
+
+absl::Status Applier::ApplySettleEpoch(Position position, const v1::SettleEpoch& entry, ApplyResult* result) {
+  TERRANE_RETURN_IF_ERROR(SettleSegments(position, std::nullopt));
+  Answer(ownership_.ApplySettleEpoch(entry, position), result);
+  history_.SetImports(ImportsOf(ownership_, options_.shard, feature_level()));
+  return absl::OkStatus();
 }
 
 void Applier::NoteArrival(const v1::CompleteEntry& entry) {

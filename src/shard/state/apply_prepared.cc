@@ -155,7 +155,7 @@ bool Applier::RefuseIfLocked(const v1::ShardEntry& entry, ApplyResult* result) c
                                                        : entry.drop_empty_copy().move());
   const std::vector<CopyRange> chunks = ChunksClosedBy(entry);
   const auto locks = [&chunks](const Prepared& one) { return one.LocksIn(chunks); };
-  const bool is_late = !entry.has_drop_copy() && ownership_.IsDead(move);
+  const bool is_late = !entry.has_drop_copy() && !entry.has_give_up_copy() && ownership_.IsDead(move);
   if (chunks.empty() || is_late || FindPrepared(prepared_.list(), locks) == nullptr) return false;
   EntryResult refusal = Refuse(entry.has_drop_empty_copy() ? Outcome::kNotEmpty : Outcome::kLocked,
                                "a transaction over several shards has locked a document of the chunk");

@@ -82,11 +82,13 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
     case Entry::kPin:
       return entry.pin().keep_from() != 0 ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kCreateChunk:
-      if (!entry.create_chunk().schema().write_gate().closed_by().empty()) return kVersion03Level;
+      if (entry.create_chunk().hidden() || !entry.create_chunk().schema().write_gate().closed_by().empty())
+        return kVersion03Level;
       if (HasSchemaOfVersion02(entry.create_chunk().schema())) return kVersion02Level;
       if (entry.create_chunk().has_schema()) return kOptionsLevel;
       return entry.create_chunk().lost() != 0 ? kPlacementLevel : kFirstFeatureLevel;
     case Entry::kPrepareCopy:
+      if (entry.prepare_copy().leased()) return kVersion03Level;
       if (entry.prepare_copy().shared()) return kPlacementLevel;
       return entry.prepare_copy().standby() ? kWayBackLevel : kFirstFeatureLevel;
     case Entry::kWrite:
@@ -125,6 +127,10 @@ inline uint32_t LevelOf(const terrane::v1::ShardEntry& entry) {
       return entry.ingest_segment().has_restored_after() ? kVersion02Level : kFirstFeatureLevel;
     case Entry::kRefuseCommit:
     case Entry::kFsyncLocks:
+    case Entry::kTakeBack:
+    case Entry::kGiveUpCopy:
+    case Entry::kBeginEpoch:
+    case Entry::kSettleEpoch:
       return kVersion03Level;
     case Entry::kKeepView:
       return kWayBackLevel;

@@ -234,6 +234,7 @@ v1::CopyIndexes IndexesOfCopy::Save() const {
   record.set_schema_revision(schema_revision);
   record.set_prefixes(prefixes);
   record.set_name_revision(name_revision);
+  record.set_name(name);
   if (options.ByteSizeLong() > 0) *record.mutable_options() = options;
   if (write_gate.number() != 0) *record.mutable_write_gate() = write_gate;
   for (const CopyIndex& index : indexes) *record.add_indexes() = index.record;
@@ -256,6 +257,7 @@ absl::StatusOr<std::shared_ptr<const IndexesOfCopy>> ParseIndexes(std::string_vi
   indexes->schema_revision = stored.schema_revision();
   indexes->write_gate = stored.write_gate();
   indexes->name_revision = stored.name_revision();
+  indexes->name = stored.name();
   indexes->prefixes = stored.prefixes();
   indexes->SetOptions(stored.options());
   for (const v1::CopyIndex& one : stored.indexes()) {
@@ -345,6 +347,7 @@ absl::StatusOr<EntryResult> Indexes::ApplySet(const v1::SetIndexes& entry, Posit
   indexes.schema_revision = entry.schema_revision();
   indexes.write_gate = entry.write_gate();
   indexes.name_revision = entry.name_revision();
+  indexes.name = entry.name();
   indexes.SetOptions(entry.options());
   indexes.indexes = std::move(next);
   return Done(Outcome::kApplied, position);

@@ -148,6 +148,7 @@ struct IndexesOfCopy {
   std::vector<CopyIndex> indexes;
   terrane::v1::WriteGate write_gate;  // see write_gate.h
   uint64_t name_revision = 0;         // see name_fence.h
+  std::string name;                   // as in v1::SetIndexes; only for a rebuild of the metadata
   std::string saved;                  // its record in the store, as long as it has not changed
   uint32_t prefixes = 0;              // that its builds have taken
   terrane::v1::CollectionOptions options;

@@ -26,6 +26,7 @@ std::vector<CopyRange> ChunksClosedBy(const v1::ShardEntry& entry) {
     chunks.emplace_back(CopyId(chunk.copy_id()), FromProto(chunk.range()));
   };
   if (entry.has_fence()) add(entry.fence());
+  if (entry.has_give_up_copy()) add(entry.give_up_copy());
   if (entry.has_drop_empty_copy()) add(entry.drop_empty_copy());
   // Otherwise change streams and backups would lack this part of a transaction that has committed before the drop.
   if (entry.has_drop_copy() && entry.drop_copy().move().migration_id() == 0) add(entry.drop_copy());

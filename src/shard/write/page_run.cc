@@ -17,6 +17,7 @@
 #include "common/base/status.h"
 #include "net/rpc/part_status.h"
 #include "shard/read/shard_search.h"
+#include "shard/request_gate.h"
 #include "shard/retry_records.h"
 #include "shard/write/many_run.h"
 #include "shard/write/request_parts.h"
@@ -252,7 +253,7 @@ class PageSearch : public WriteOperation {
       SearchedRange& range = ranges.emplace_back(SearchedRange{CopyId(page.route.copy_id()), page.keys});
       const auto [view, is_new] = views.try_emplace(range.copy);
       if (is_new) view->second = ViewOf(range.copy).value_or(nullptr);
-      if (!page.keys.Empty() && core_.applier->View()->Check(RouteOf(page.route), page.keys, true).serves())
+      if (!page.keys.Empty() && MayServe(core_, core_.applier->View()->Check(RouteOf(page.route), page.keys, true)))
         range.view = view->second;
     }
     return ranges;

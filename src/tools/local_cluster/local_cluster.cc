@@ -14,6 +14,7 @@
 #include "common/base/directories.h"
 #include "common/base/random.h"
 #include "common/base/status.h"
+#include "common/limits/blank_service.h"
 #include "common/runtime/executor.h"
 #include "common/runtime/process.h"
 #include "common/runtime/store_memory.h"
@@ -400,7 +401,8 @@ absl::Status LocalCluster::StartAll() {
   lock.Release();
   if (status.ok()) status = AwaitHealthy(launched);
   if (status.ok()) status = AwaitServing(*file);
-  if (status.ok()) return status;
+  // The rebuild needs the processes.
+  if (status.ok() || MessageOf(status).contains(kServiceIsBlank)) return status;
   // A shard that was removed through a proxy's address is still in the file.
   const auto removed_shard = std::ranges::find_if(launched, [this](const ClusterProcess& process) {
     return !process.shard.empty() && State(process.process) == ProcessState::kStopped &&
@@ -506,6 +508,9 @@ absl::Status LocalCluster::AwaitServing(const ClusterFile& file) const {
       if (!leads) missing = StrCat("shard ", process.shard, " is not registered or has no leader");
     }
     if (missing.empty()) return absl::OkStatus();
+    if (missing.contains(kServiceIsBlank) ||
+        (status.ok() && std::ranges::contains(status->problems(), kServiceIsBlank)))
+      return FailedPrecondition("the processes run, but ", kServiceIsBlank);
     for (const ClusterProcess& process : file.processes) {
       if (State(process.process) == ProcessState::kStopped) return EndedAtStart(process);
     }

@@ -67,7 +67,7 @@ TEST(SurvivorsTest, NamesMembersWithoutALog) {
   EXPECT_THAT(problems_without_log(0), ElementsAre(HasSubstr("have elected no leader")));
   EXPECT_THAT(problems_without_log(1),
               ElementsAre(::testing::ContainsRegex("db1:7420 and db2:7420.*metadata recover")));
-  EXPECT_THAT(problems_without_log(2), ElementsAre(HasSubstr("restore a backup")));
+  EXPECT_THAT(problems_without_log(2), ElementsAre(HasSubstr("terrane metadata rebuild")));
 }
 
 TEST(SurvivorsTest, CountsAMemberWithTwoAddressesOnce) {

@@ -39,6 +39,20 @@ TEST_F(RolesTest, KeepsItsDataUntilALaterChangeHasRemovedIt) {
   EXPECT_EQ(file_.metadata_contacts.size(), 1U);
 }
 
+TEST_F(RolesTest, DropsTheMetadataOfAServiceThatWasRebuilt) {
+  for (const bool has_node : {true, false}) {
+    file_ = {.number = 4, .shard = "s1", .metadata_folder = "metadata", .shard_folder = "s1", .in_metadata_since = 900};
+    answer_.set_epoch(1);
+    SetView(answer_.mutable_metadata(), "", 0, has_node);
+    EXPECT_EQ(Follow().epoch, 0U) << "the members are not committed";
+    SetView(answer_.mutable_metadata(), "", 3, has_node);
+    EXPECT_EQ(Follow().discarded, has_node ? "" : "metadata");
+    EXPECT_EQ(file_.epoch, 1U);
+    EXPECT_EQ(file_.in_metadata_since, has_node ? 3U : 0U) << "positions of the old log say nothing about the new one";
+    EXPECT_FALSE(file_.IsFounder());
+  }
+}
+
 TEST_F(RolesTest, GoesFromARemovedShardToAnother) {
   answer_.mutable_reported_shard()->set_shard("s1");
   answer_.mutable_reported_shard()->set_removed(true);

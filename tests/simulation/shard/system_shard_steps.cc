@@ -194,6 +194,15 @@ void ShardReplica::HandleStep(const migration::StepRequest& request, Reply<StepA
             *entry.mutable_drop_empty_copy() = step.entry();
             Step(std::move(entry), step.entry().move(), std::move(reply));
           },
+          [&](const v1::TakeBackStep& step) {
+            *entry.mutable_take_back() = step.entry();
+            EndImport(MigrationId(step.entry().move().migration_id()));
+            Step(std::move(entry), step.entry().move(), std::move(reply));
+          },
+          [&](const v1::GiveUpStep& step) {
+            *entry.mutable_give_up_copy() = step.entry();
+            Step(std::move(entry), step.entry().move(), std::move(reply));
+          },
           [&](const v1::ReshardStep&) { reply(absl::UnimplementedError("the simulation does not reshard")); },
           [&](const v1::ReadRekeyedRequest&) { reply(absl::UnimplementedError("the simulation does not reshard")); },
           [&](const v1::SetIndexesStep& step) { SetIndexes(step.entry(), std::move(reply)); },

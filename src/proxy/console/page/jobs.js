@@ -23,14 +23,14 @@ function verbsOf({kind, state, archive}) {
   if (state === 'REVERSIBLE') return ['Finish', 'Roll back'];
   if (state !== 'RUNNING' && state !== 'PAUSED') return [];
   const end = kind === 'SHARD_MOVE' ? 'Roll back' : 'Cancel';
-  const canPause = kind !== 'INDEX_BUILD' && (kind !== 'BACKUP' || archive.schedule);
+  const canPause = kind !== 'BACKUP' || archive.schedule;
   return canPause ? [state === 'PAUSED' ? 'Resume' : 'Pause', end] : [end];
 }
 
 // Each kind keeps its own request, and so the right that this needs.
 function requestFor({id, kind, shard, collection, index}, verb) {
   const pauses = verb === 'Pause' || verb === 'Resume';
-  if (kind === 'INDEX_BUILD') return ['DropIndex', {collection, name: index}];
+  if (kind === 'INDEX_BUILD' && !pauses) return ['DropIndex', {collection, name: index}];
   if (kind === 'RESHARDING') return ['SteerResharding', {name: collection, wish: RESHARDING_WISHES[verb]}];
   if (kind === 'DRAIN' && !pauses) return ['DrainShards', {shards: [shard], cancel: true}];
   if (kind !== 'CHUNK_MOVE') return ['SteerJob', {id, wish: WISHES[verb]}];
@@ -39,7 +39,7 @@ function requestFor({id, kind, shard, collection, index}, verb) {
 }
 
 function jobRow(job, maySteer) {
-  const hasBar = !ENDS.includes(job.state) && job.kind !== 'BACKUP';
+  const hasBar = !ENDS.includes(job.state) && job.kind !== 'BACKUP' && job.kind !== 'RESTORE';
   const bar = hasBar ? [element('progress', {'max': 1, 'value': job.done, 'aria-label': 'done'}), ' '] : [];
   const left = job.secondsLeft > 0 ? duration(1000 * Math.ceil(job.secondsLeft)) : '';
   const buttons = (maySteer ? verbsOf(job) : []).flatMap((verb) => [

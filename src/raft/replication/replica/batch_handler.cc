@@ -38,6 +38,13 @@ void BatchHandler::Handle(PeerBatch batch) {
     }
     return;
   }
+  if (options_.epoch && options_.epoch() != batch.epoch) {
+    const MutexLock lock(mutex());
+    const bool is_of_earlier_group = batch.epoch < options_.epoch() && membership_.Alone() && !batch.joining;
+    if (is_of_earlier_group && core_.configuration().learners.empty()) return;
+    if (!membership_.MayLackState(batch)) return;
+    if (batch.joining && batch.acknowledged.incarnation != start_.incarnation) batch.acknowledged = {};
+  }
   if (!batch.address.empty()) {
     const MutexLock lock(mutex());
     if (membership_.NoteCaller(batch.from)) options_.transport->SetMember({batch.from, batch.address});

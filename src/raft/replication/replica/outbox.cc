@@ -45,6 +45,7 @@ PeerBatch Outbox::MakeBatchLocked(ReplicaId to) const {
   batch.joining = membership_.Joining();
   batch.feature_level = options_.feature_level;
   batch.held_up = health_.held_up();
+  if (options_.epoch) batch.epoch = membership_.HasEmptyLog() ? Membership::kNoEpoch : options_.epoch();
   return batch;
 }
 

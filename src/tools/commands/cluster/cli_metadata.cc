@@ -141,6 +141,7 @@ void AddMetadataCommands(Command& root, Cli& cli) {
     command.Add("--with", &options.with, 1, "The number that the new node was started with").Type("N").Required();
     add_endpoint(command, options);
   }
+  AddRebuildCommand(group, cli);
 }
 
 }  // namespace terrane::tools

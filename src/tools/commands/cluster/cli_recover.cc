@@ -26,6 +26,11 @@ struct RecoverOptions {
   std::string Group() const { return shard.empty() ? "the metadata service" : "shard " + shard; }
 };
 
+std::string LastResortOf(const RecoverOptions& options) {
+  return options.shard.empty() ? "terrane metadata rebuild"
+                               : StrCat("terrane shard restore ", options.shard, " BACKUP");
+}
+
 absl::StatusOr<v1::InspectGroupResponse> InspectGroup(Cli& cli, client::Client& client, const std::string& shard) {
   v1::InspectGroupRequest request;
   v1::InspectGroupResponse group;
@@ -66,7 +71,7 @@ absl::StatusOr<v1::InspectedReplica> ChooseSurvivor(const Cli& cli, const Recove
   const auto newest = std::max_element(replicas.begin(), replicas.end(), HasOlderLog);
   if (newest == replicas.end() || !newest->log().has_data())
     return FailedPrecondition("no replica of ", options.Group(),
-                              " that answers has data. Start the survivor, or restore a backup");
+                              " that answers has data. Start the survivor. If there is none: ", LastResortOf(options));
   std::string endpoint = options.from;
   if (const auto cluster = cli.OpenCluster(); cluster.ok()) {
     if (const auto process = (*cluster)->Process(options.from); process.ok()) endpoint = process->process.endpoint;
@@ -104,7 +109,8 @@ void PrintRisks(Cli& cli, client::Client& client, const RecoverOptions& options,
     }
   }
   if (options.shard.empty()) {
-    out << "  - If it has missed a collection, an index or a move, it refuses to serve, and only a backup helps.\n"
+    out << "  - If it has missed a collection, an index or a move, it refuses to serve. Then: terrane metadata "
+           "rebuild\n"
         << "  - If it has missed the first user, clients need no login afterwards.\n";
   }
   out << "  - The other replicas must never start with their old directories again. Make sure that they are stopped.\n";
@@ -112,9 +118,11 @@ void PrintRisks(Cli& cli, client::Client& client, const RecoverOptions& options,
 }
 
 absl::Status DoesNotServe(const RecoverOptions& options, const v1::InspectedReplica& survivor) {
-  return FailedPrecondition(options.Group(), " does not serve all data from the replica at ", survivor.endpoint(),
-                            ". That may have missed a new collection, an index or a move; its log says more. If so, "
-                            "restore a backup");
+  return FailedPrecondition(
+      options.Group(), " does not serve all data from the replica at ", survivor.endpoint(),
+      ". That may have missed a new collection, an index or a move; its log says more. If so, stop it, "
+      "and use ",
+      LastResortOf(options));
 }
 
 absl::Status AwaitLeader(Cli& cli, client::Client& client, const RecoverOptions& options,

@@ -5,57 +5,30 @@
 #include "absl/strings/str_format.h"
 #include "backup/backup_maker.h"
 #include "backup/backup_prune.h"
-#include "backup/backup_secret.h"
 #include "backup/restorer.h"
 #include "backup/running_backup.h"
-#include "common/base/progress.h"
 #include "common/base/units.h"
 #include "common/limits/backup_limits.h"
 #include "common/runtime/process.h"
 #include "document/json/json_dates.h"
 #include "tools/cli_command.h"
+#include "tools/commands/data/cli_backup_place.h"
 #include "tools/commands/data/cli_backup_schedule.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
+#include "tools/long_command.h"
 #include "tools/table.h"
 
 namespace terrane::tools {
 namespace {
 
-constexpr std::chrono::seconds kTimeForBackupCall(60);
-
-struct BackupOptions {
-  std::string place;
-  archive::S3Options s3;
-  std::optional<std::string> key_file;
-  std::optional<std::string> key_command;
+struct BackupOptions : BackupPlace {
   JobWishes jobs;
   Wait follow;
   BackupWishes wishes;
   bool dry_run = false;
   RestoreSettings restore;
 };
-
-bool BackupIsInterrupted() {
-  return Interrupted() != 0;
-}
-
-absl::StatusOr<std::string> SecretOfBackup(const BackupOptions& options) {
-  if (options.key_file && options.key_command) return InvalidArgument("give --key-file or --key-command, not both");
-  return options.key_file ? SecretInFile(*options.key_file, "--key-file")
-                          : SecretOfCommand(options.key_command.value_or(""), "--key-command");
-}
-
-absl::StatusOr<std::unique_ptr<BackupStore>> StoreOfBackup(const Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(
-      std::unique_ptr<BackupStore> store,
-      archive::OpenBackupStore(options.place, options.s3, cli.deadline.value_or(std::chrono::minutes(1)),
-                               BackupIsInterrupted));
-  if (!options.key_file && !options.key_command) return store;
-  TERRANE_ASSIGN_OR_RETURN(const std::string secret, SecretOfBackup(options));
-  TERRANE_RETURN_IF_ERROR(UseSecret(*store, secret));
-  return store;
-}
 
 std::string RelayedText(int64_t bytes) {
   return bytes == 0 ? "" : StrCat("\n  detour  ", FormatBytes(bytes), " have passed through this command");
@@ -76,20 +49,10 @@ void ShowPruned(Cli& cli, const std::vector<v1::ArchivedBase>& bases, std::strin
   cli.out.flush();
 }
 
-// Shows the progress of a long command, and ends it at Ctrl-C.
-class LongCommand {
+class BackupCommand : public LongCommand {
  public:
-  explicit LongCommand(Cli* cli) : cli_(*cli), progress_(cli->err, cli->err_is_terminal, !cli->json) {}
+  using LongCommand::LongCommand;
 
-  const Tell& tell() const { return tell_; }
-  client::CallOptions Call() const {
-    return {.deadline = cli_.deadline.value_or(kTimeForBackupCall), .cancelled = BackupIsInterrupted};
-  }
-  void Erase() { progress_.Erase(); }
-  void Warn(const std::string& text) {
-    Erase();
-    cli_.err << (cli_.json ? JsonObject().Add("warning", text).Finish() : "warning: " + text) << std::endl;
-  }
   void CountTimeAnew() { began_ = std::chrono::steady_clock::now(); }
 
   // `done`: "backed up".
@@ -138,24 +101,17 @@ class LongCommand {
       object.Add("base", int64_t{base->number()}).Add("from_ms", base->from_ms()).Add("until_ms", base->until_ms());
       object.Add("changes", changes);
     }
-    cli_.Line(cli_.json ? object.Add("seconds", seconds).Finish()
-                        : StrCat(head, " in ", absl::StrFormat("%.1f", seconds), " s", tail));
-    cli_.out.flush();
+    cli().Line(cli().json ? object.Add("seconds", seconds).Finish()
+                          : StrCat(head, " in ", absl::StrFormat("%.1f", seconds), " s", tail));
+    cli().out.flush();
   }
 
-  Cli& cli_;
-  const InterruptWatch watch_;
-  ProgressLine progress_;
   std::chrono::steady_clock::time_point began_ = std::chrono::steady_clock::now();
-  const Tell tell_ = [this](const std::string& line) {
-    progress_.Update(line);
-    return BackupIsInterrupted() ? absl::CancelledError("interrupted") : absl::OkStatus();
-  };
 };
 
 // False: no continuous backup uses the archive, so this command must write to it.
 absl::StatusOr<bool> LeaveToRunningBackup(client::Client& client, const BackupStore& store,
-                                          const BackupOptions& options, LongCommand& command) {
+                                          const BackupOptions& options, BackupCommand& command) {
   TERRANE_ASSIGN_OR_RETURN(const std::optional<v1::JobInfo> job,
                            FindRunningBackup(client, store, NameOfBackupPlace(options.place), command.Call()));
   if (!job) return false;
@@ -178,9 +134,9 @@ absl::StatusOr<bool> LeaveToRunningBackup(client::Client& client, const BackupSt
 }
 
 absl::Status MakeBackups(Cli& cli, const BackupOptions& options, BackupMaker& maker, BackupRounds& rounds,
-                         LongCommand& command) {
+                         BackupCommand& command) {
   const std::chrono::milliseconds pause = options.follow.limit.value_or(kUsualBackupPause);
-  for (bool first = true; first || (options.follow.wanted && rounds.Pause(maker, pause, BackupIsInterrupted));
+  for (bool first = true; first || (options.follow.wanted && rounds.Pause(maker, pause, IsInterrupted));
        first = false) {
     if (!first) command.CountTimeAnew();
     const absl::StatusOr<MadeBackup> made = rounds.Make(maker);
@@ -190,7 +146,7 @@ absl::Status MakeBackups(Cli& cli, const BackupOptions& options, BackupMaker& ma
                                                   : options.key_command ? " --key-command ..."
                                                                         : ""));
       ShowPruned(cli, made->pruned, "removed");
-    } else if (BackupIsInterrupted()) {
+    } else if (IsInterrupted()) {
       if (!first) break;
       return absl::CancelledError(maker.archives() ? "interrupted. To continue, repeat the command"
                                                    : "interrupted; there is no backup");
@@ -204,9 +160,9 @@ absl::Status MakeBackups(Cli& cli, const BackupOptions& options, BackupMaker& ma
 }
 
 absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, options.Open(cli));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  LongCommand command(&cli);
+  BackupCommand command(&cli);
   TERRANE_ASSIGN_OR_RETURN(const bool is_done, LeaveToRunningBackup(*client, *store, options, command));
   if (is_done) return kExitOk;
   BackupWishes wishes = options.wishes;
@@ -239,7 +195,7 @@ absl::StatusOr<int> CreateBackup(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, options.Open(cli));
   TERRANE_ASSIGN_OR_RETURN(v1::BackupArchive archive,
                            store->seal().encrypts() ? ReadArchive(*store) : PeekAtArchive(*store));
   if (archive.format() == kSingleCopyFormat) {
@@ -289,7 +245,7 @@ absl::StatusOr<int> ListBackups(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> PruneBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, options.Open(cli));
   TERRANE_ASSIGN_OR_RETURN(const v1::BackupArchive archive, ReadArchive(*store));
   const std::chrono::milliseconds keep = options.wishes.keep.value_or(std::chrono::milliseconds::max());
   std::vector<v1::ArchivedBase> bases = OutdatedBases(archive, keep);
@@ -307,8 +263,8 @@ absl::StatusOr<int> PruneBackup(Cli& cli, const BackupOptions& options) {
 }
 
 absl::StatusOr<int> VerifyBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
-  LongCommand command(&cli);
+  TERRANE_ASSIGN_OR_RETURN(const auto store, options.Open(cli));
+  BackupCommand command(&cli);
   TERRANE_ASSIGN_OR_RETURN(const RestorePlan plan, VerifyBackupFiles(*store, command.tell()));
   command.Report("checked", plan, "; all files have their checksums");
   return kExitOk;
@@ -324,9 +280,9 @@ std::string ProofText(const RestorePlan& plan) {
 }
 
 absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
-  TERRANE_ASSIGN_OR_RETURN(const auto store, StoreOfBackup(cli, options));
+  TERRANE_ASSIGN_OR_RETURN(const auto store, options.Open(cli));
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
-  LongCommand command(&cli);
+  BackupCommand command(&cli);
   RestoreSettings settings = options.restore;
   settings.call = command.Call();
   settings.jobs = options.jobs;
@@ -350,24 +306,8 @@ absl::StatusOr<int> RestoreBackup(Cli& cli, const BackupOptions& options) {
 
 void AddBackupCommands(Command& root, Cli& cli) {
   const auto options = std::make_shared<BackupOptions>();
-  const auto add_place = [&options](Command& command) {
-    command.Add("folder", &options->place, "Directory of the backup on this machine, or s3://BUCKET/PREFIX").Required();
-    AddS3Options(command, &options->s3);
-    const auto set = [](std::optional<std::string>* target) {
-      return [target](const std::string& text) {
-        *target = text;
-        return absl::OkStatus();
-      };
-    };
-    command.Add("--key-file", "FILE", "The backup is encrypted with the key in this file", set(&options->key_file));
-    command.Add("--key-command", "COMMAND", "The same with a shell command that prints the key",
-                set(&options->key_command));
-  };
-  const auto add_job_options = [&options](Command& command) {
-    AddBackupRate(command, &options->jobs.bytes_per_second);
-    command.Add("--through-command", &options->jobs.through_command,
-                "All files pass through this command; the shards learn neither the place nor the keys of S3");
-  };
+  const auto add_place = [&options](Command& command) { options->AddTo(command).Required(); };
+  const auto add_job_options = [&options](Command& command) { AddJobWishes(command, &options->jobs); };
   const auto add = [&](Command& parent, const std::string& name, const std::string& help,
                        absl::StatusOr<int> (*run)(Cli&, const BackupOptions&)) -> Command& {
     Command& command = AddCommand(parent, cli, name, help, options, run);

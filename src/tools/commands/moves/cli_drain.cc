@@ -6,6 +6,7 @@
 #include "common/base/progress.h"
 #include "common/runtime/process.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cluster/cli_losses.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/plan_text.h"
@@ -25,6 +26,7 @@ struct DrainOptions {
   int most_requests = 0;
 };
 struct RemoveShardOptions {
+  std::string report;
   std::string shard;
   bool dead = false;
   int64_t lose_chunks = 0;
@@ -130,11 +132,11 @@ absl::StatusOr<int> RemoveShard(Cli& cli, const RemoveShardOptions& options) {
   request.set_shard(options.shard);
   request.set_dead(options.dead);
   request.set_lose_chunks(options.lose_chunks);
+  request.set_restores(options.dead && options.lose_chunks > 0);  // old copies then wait for this command's check
   v1::RemoveShardResponse response;
   TERRANE_RETURN_IF_ERROR(client->Administer(request, &response, {.deadline = cli.deadline.value_or(kTimeToRemove)}));
-  // With --proxy, the directory may be that of another cluster.
-  if (const auto cluster = cli.OpenCluster(); cluster.ok() && cli.proxy.empty())
-    TERRANE_RETURN_IF_ERROR((*cluster)->ForgetShard(options.shard));
+  TERRANE_RETURN_IF_ERROR(ForgetLocalShard(cli, options.shard));
+  if (request.restores()) TERRANE_RETURN_IF_ERROR(OpenOldCopies(cli, *client, options.shard, options.report));
   const std::string lost =
       response.lost_chunks() == 0 ? "" : StrCat(", and ", Plural(response.lost_chunks(), "chunk"), " lost with it");
   cli.Line(cli.json ? ToJson(response)
@@ -167,6 +169,8 @@ void AddDrainCommands(Command& shard, Cli& cli) {
   command.Add("shard", &remove->shard, "Name of the shard").Required();
   command.Add("--dead", &remove->dead, "Confirm that all its processes are stopped for good");
   command.Add("--lose-chunks", &remove->lose_chunks, 0, "Confirm that the documents of so many chunks are lost");
+  AddLossReport(command, &remove->report);
+  AddLossCommands(shard, cli);
 }
 
 }  // namespace terrane::tools

@@ -3,13 +3,17 @@
 
 #include <array>
 #include <cmath>
+#include <map>
+#include <set>
 #include <thread>
 
 #include "absl/strings/numbers.h"
 #include "common/base/progress.h"
 #include "common/base/units.h"
 #include "common/runtime/process.h"
+#include "terrane/v1/disasters.pb.h"
 #include "terrane/v1/jobs.pb.h"
+#include "tools/commands/cluster/cli_losses.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/table.h"
@@ -23,12 +27,15 @@ struct JobOptions {
   std::string id;
   bool all = false;
   bool detach = false;
+  bool force = false;
+  std::string report;
   Wait wait;
   JobVerb verb = JobVerb::kPause;
 };
 
 std::string KindOfJob(const v1::JobInfo& job) {
-  constexpr std::array kNames = {"job", "shard move", "drain", "chunk move", "resharding", "index build", "backup"};
+  constexpr std::array kNames = {"job",        "shard move",  "drain",  "chunk move",
+                                 "resharding", "index build", "backup", "restore"};
   return v1::JobInfo::Kind_IsValid(job.kind()) ? kNames.at(job.kind()) : kNames[0];
 }
 
@@ -45,8 +52,12 @@ std::string TimeLeftOfJob(const v1::JobInfo& job) {
   return job.seconds_left() > 0 ? FormatMillis(1000 * std::ceil(job.seconds_left())) : "";
 }
 
+bool HasShareDone(const v1::JobInfo& job) {
+  return job.kind() != v1::JobInfo::BACKUP && job.kind() != v1::JobInfo::RESTORE;
+}
+
 std::string ProgressOfJob(const v1::JobInfo& job) {
-  if (job.kind() == v1::JobInfo::BACKUP) return job.progress();
+  if (!HasShareDone(job)) return job.progress();
   const std::string left = TimeLeftOfJob(job);
   return StrCat(ProgressBar(job.done()), "  ", job.progress(),
                 left.empty() || job.state() == v1::JobInfo::REVERSIBLE ? "" : StrCat(", about ", left, " left"));
@@ -88,8 +99,8 @@ absl::StatusOr<int> ListAllJobs(Cli& cli, const JobOptions& options) {
   std::vector<std::vector<std::string>> rows = {{"job", "kind", "subject", "state", "done", "left", "reason"}};
   for (const v1::JobInfo& job : response.jobs()) {
     rows.push_back({job.id(), KindOfJob(job), job.subject(), StateOfJob(job),
-                    job.kind() == v1::JobInfo::BACKUP ? "" : StrCat(static_cast<int>(100 * job.done()), " %"),
-                    TimeLeftOfJob(job), job.reason()});
+                    HasShareDone(job) ? StrCat(static_cast<int>(100 * job.done()), " %") : "", TimeLeftOfJob(job),
+                    job.reason()});
   }
   for (const std::string& line : Table({{}, {}, {}, {}, {.right = true}, {.right = true}, {}}, rows)) cli.Line(line);
   return kExitOk;
@@ -126,6 +137,7 @@ class JobSteerer {
       case v1::JobInfo::INDEX_BUILD:
         return SteerIndexBuild();
       case v1::JobInfo::BACKUP:
+      case v1::JobInfo::RESTORE:
         return verb_ > JobVerb::kCancel ? HasNoWindow() : SteerInCluster();
       default:
         return absl::UnimplementedError("this program does not know that kind of job; use a newer one");
@@ -193,8 +205,7 @@ class JobSteerer {
     if (job_.state() == v1::JobInfo::DONE)
       return FailedPrecondition("the index is built. To remove it: terrane index drop ", job_.collection(), " ",
                                 job_.index());
-    if (Pauses())
-      return FailedPrecondition("an index build cannot be paused. To end it: terrane job cancel ", job_.id());
+    if (Pauses()) return SteerInCluster();
     if (verb_ != JobVerb::kCancel) return HasNoWindow();
     v1::DropIndexRequest request;
     request.set_collection(job_.collection());
@@ -208,9 +219,46 @@ class JobSteerer {
   const JobVerb verb_;
 };
 
+// Takes the chunks back from those of the job's new shards that are dead.
+absl::Status ForceMovesOfJob(Cli& cli, client::Client& client, const v1::JobInfo& job, const std::string& report) {
+  uint64_t id = 0;
+  if (!absl::SimpleAtoi(job.id(), &id)) return absl::OkStatus();
+  v1::ListMigrationsResponse list;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListMigrationsRequest(), &list, cli.Call()));
+  v1::ListLossesResponse losses;
+  TERRANE_RETURN_IF_ERROR(client.Administer(v1::ListLossesRequest(), &losses, cli.Call()));
+  std::set<uint64_t> closed;
+  for (const auto& one : losses.closed()) closed.insert(one.move());
+  std::map<std::string, std::vector<uint64_t>> of_shards;
+  for (const v1::Migration& move : list.migrations()) {
+    const bool has_old_copy = move.stage() == v1::Migration::COMMITTED || move.stage() == v1::Migration::REVERSIBLE ||
+                              move.stage() == v1::Migration::ROLLING_BACK;
+    if ((move.job() == id || move.id() == id) && move.reverses() == 0 && (has_old_copy || closed.contains(move.id())))
+      of_shards[move.target()].push_back(move.id());
+  }
+  for (const auto& [shard, moves] : of_shards)
+    TERRANE_RETURN_IF_ERROR(ForceRollback(cli, client, moves, report).status());
+  return absl::OkStatus();
+}
+
 absl::StatusOr<int> SteerJob(Cli& cli, const JobOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
   TERRANE_ASSIGN_OR_RETURN(v1::JobInfo job, FindJob(cli, *client, options.id));
+  if (options.force && job.kind() == v1::JobInfo::CHUNK_MOVE) {
+    TERRANE_RETURN_IF_ERROR(ForceMovesOfJob(cli, *client, job, options.report));
+    TERRANE_ASSIGN_OR_RETURN(job, FindJob(cli, *client, options.id));
+    if (job.state() >= v1::JobInfo::UNDOING) return kExitOk;
+  } else if (options.force && job.kind() == v1::JobInfo::SHARD_MOVE) {
+    // First, so that the job begins no further moves. A command that was interrupted may have ended it already.
+    if (job.state() != v1::JobInfo::UNDONE)
+      TERRANE_RETURN_IF_ERROR(JobSteerer(cli, *client, job, options.verb).Steer());
+    TERRANE_RETURN_IF_ERROR(ForceMovesOfJob(cli, *client, job, options.report));
+    TERRANE_ASSIGN_OR_RETURN(job, FindJob(cli, *client, options.id));
+    if (job.state() == v1::JobInfo::UNDONE) {
+      PrintJob(cli, job);
+      return kExitOk;
+    }
+  }
   TERRANE_RETURN_IF_ERROR(JobSteerer(cli, *client, job, options.verb).Steer());
   if (absl::StatusOr<v1::JobInfo> now = FindJob(cli, *client, options.id); absl::IsNotFound(now.status())) {
     job.set_state(v1::JobInfo::UNDONE);
@@ -294,7 +342,8 @@ void AddJobCommands(Command& root, Cli& cli) {
   Command& group = root.AddCommand("job", "All long work: list, show, watch, pause, resume, cancel, ...");
   group.ListedAs(kMovesListing).Alias("jobs").Hint("To move a whole shard: terrane shard move SHARD --to SHARDS");
   const auto list = std::make_shared<JobOptions>();
-  AddCommand(group, cli, "list", "List moves of shards and chunks, drains, reshardings, index builds and backups", list,
+  AddCommand(group, cli, "list",
+             "List moves of shards and chunks, drains, reshardings, index builds, backups and restores", list,
              ListAllJobs)
       .Example("terrane job list")
       .Add("--all", &list->all, "Also those that have ended");
@@ -313,6 +362,9 @@ void AddJobCommands(Command& root, Cli& cli) {
     const auto options = add(name, help, SteerJob);
     options->verb = verb;
     if (verb >= JobVerb::kCancel) group.Find(name)->Add("--detach", &options->detach, "Do not wait for the result");
+    if (verb != JobVerb::kRollBack) return;
+    group.Find(name)->Add("--force", &options->force, "Also if a new shard is dead; its last writes may then be lost");
+    AddLossReport(*group.Find(name), &options->report);
   };
   add_steering("pause", "Stop the work of a job until it is resumed or cancelled", JobVerb::kPause);
   add_steering("resume", "Continue a paused job", JobVerb::kResume);

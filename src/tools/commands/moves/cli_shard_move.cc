@@ -1,6 +1,4 @@
 // terrane shard move
-#include "absl/strings/ascii.h"
-#include "absl/strings/str_split.h"
 #include "common/base/units.h"
 #include "common/runtime/process.h"
 #include "terrane/v1/jobs.pb.h"
@@ -53,13 +51,7 @@ void AddShardMoveCommand(Command& shard, Cli& cli) {
   move.Example("terrane shard move s1 --to s4 --wait").Example("terrane shard move s1 --to s1,s4,s5");
   move.Add("shard", &options->source, "Name of the shard").Required();
   move.Add("--to", "SHARDS", "The targets, with commas. Name the shard itself too, and it keeps a share",
-           [targets = &options->targets](const std::string& list) -> absl::Status {
-             for (const absl::string_view name : absl::StrSplit(list, ',')) {
-               if (targets->emplace_back(absl::StripAsciiWhitespace(name)).empty())
-                 return InvalidArgument("a name is empty");
-             }
-             return absl::OkStatus();
-           })
+           NamesInto(&options->targets))
       .Required();
   move.Add("--reversible", &options->reversible,
            "It can be rolled back for this long after its last chunk (default 1h)");

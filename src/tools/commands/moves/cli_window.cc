@@ -5,6 +5,7 @@
 #include "common/base/status.h"
 #include "common/runtime/process.h"
 #include "tools/cli_command.h"
+#include "tools/commands/cluster/cli_losses.h"
 #include "tools/interrupt.h"
 #include "tools/json.h"
 #include "tools/migration_text.h"
@@ -20,6 +21,8 @@ struct WindowOptions {
   Decision request;
   uint64_t id = 0;
   bool detach = false;
+  bool force = false;
+  std::string report;
 };
 
 // `asked`: the way back when the request was accepted.
@@ -63,6 +66,12 @@ absl::StatusOr<int> ReportDecision(Cli& cli, Decision::Decision decision, const 
 
 absl::StatusOr<int> Decide(Cli& cli, const WindowOptions& options) {
   TERRANE_ASSIGN_OR_RETURN(const auto client, cli.Connect());
+  if (options.force) {
+    if (options.detach)
+      return InvalidArgument("--force cannot be combined with --detach, because the command opens the chunk");
+    TERRANE_ASSIGN_OR_RETURN(const std::optional<int> code, ForceRollback(cli, *client, {options.id}, options.report));
+    if (code) return *code;
+  }
   Decision request = options.request;
   request.set_id(options.id);
   v1::DecideMigrationResponse response;
@@ -101,6 +110,9 @@ void AddWindowCommands(Command& group, Cli& cli) {
     command.Example(StrCat("terrane move ", name, " 7"));
     command.Add("id", &options->id, 1, "Number of a move that was begun with --reversible").Required();
     command.Add("--detach", &options->detach, "Do not wait for the result");
+    if (decision != Decision::ROLLBACK) return;
+    command.Add("--force", &options->force, "Also if the new shard is dead; its last writes may then be lost");
+    AddLossReport(command, &options->report);
   };
   add("rollback", "Take a reversible move back; no write is lost", Decision::ROLLBACK);
   add("rehearse", "Take all steps of a rollback but the last; writes pause once", Decision::REHEARSE);

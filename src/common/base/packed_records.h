@@ -11,7 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace terrane::shard {
+namespace terrane {
 
 struct PackedRecord {
   static_assert(std::endian::native == std::endian::little);
@@ -49,4 +49,4 @@ struct PackedRecord {
   }
 };
 
-}  // namespace terrane::shard
+}  // namespace terrane
