@@ -1,9 +1,10 @@
 """A shard is dead: old copies or a backup take over, and the cluster says what is lost."""
+import contextlib
 import json
 import time
 from typing import Any
 
-from pymongo.errors import PyMongoError
+from pymongo.errors import OperationFailure, PyMongoError
 
 from site_of_test import Cluster, Site, wait_until
 
@@ -144,8 +145,10 @@ def restore_has_all_kinds_of_collections(site: Site) -> None:
     shop.create_collection("words", collation={"locale": "en", "strength": 2}, validator={"_id": {"$type": "string"}})
     shop.words.insert_many({"_id": word} for word in ("Ada", "bob"))
     shop.create_collection("view", viewOn="before", pipeline=[])
-    for name in "capped", "words":
-        site.attempt("chunk", "move", f"shop.{name}", "--to", "s2", "--wait", "--dir", "cluster")
+    shop.marks.insert_one({})
+    for name, shard in ("capped", "s2"), ("words", "s2"), ("marks", "s1"):
+        if (chunk := cluster.ask("chunk", "list", f"shop.{name}")["chunks"][0]["chunk"])["shard"] != shard:
+            cluster.run("chunk", "move", f"shop.{name}", "--chunk", chunk["range"]["min"], "--to", shard, "--wait")
     cluster.run("backup", "create", "saved")
     shop.before.update_many({"k": {"$lt": 10}}, {"$inc": {"k": 100}})
     reshard("before", '{"k": "hashed"}')
@@ -171,7 +174,13 @@ def restore_has_all_kinds_of_collections(site: Site) -> None:
     assert is_refused(lambda: list(shop.named.find()))
     for file, content in files.items():
         file.write_bytes(content)
+    # The chunks exist on their heir, and are empty in this snapshot.
+    early = client.start_session()
+    early.start_transaction()
+    shop.marks.find_one(session=early)
     print(cluster.run("shard", "restore", "s2", "saved"))
+    with contextlib.suppress(OperationFailure):
+        assert len(list(shop.named.find(session=early))) == 300
 
     assert {name: list(shop[name].find().sort("_id")) for name in shop.list_collection_names()} == expected
     assert len(list(shop.named.find({"k": 7}).hint("k_1"))) == 6

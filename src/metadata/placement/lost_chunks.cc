@@ -26,6 +26,19 @@ absl::StatusOr<migration::StepAnswer> TellHeir(Node& node, const std::string& he
   return waiting.Wait(node.clock()->Now() + kTimeForAnHeir).value_or(Unavailable("shard ", heir, " does not answer"));
 }
 
+// It also makes the heir refuse the snapshots of earlier times.
+v1::TakeBackStep StepToTakeBack(const v1::Chunk& chunk, const v1::LostChunk& lost) {
+  v1::TakeBackStep step;
+  v1::TakeBack& entry = *step.mutable_entry();
+  entry.mutable_move()->set_migration_id(lost.way_back() != 0 ? lost.way_back() : lost.id());
+  entry.mutable_move()->set_attempt(UINT32_MAX);
+  entry.set_collection_id(lost.collection_id());
+  entry.set_copy_id(lost.copy_id());
+  *entry.mutable_range() = chunk.range();
+  entry.set_token(lost.hidden_token());
+  return step;
+}
+
 std::string NoteOfOpening(const v1::Collection& collection, const v1::Chunk& chunk, const v1::LostChunk& lost) {
   return StrCat(collection.name(), " ", RangeText(collection, chunk.range()), " was lost with ", chunk.shard(),
                 ", and ",
@@ -68,21 +81,14 @@ absl::Status LostChunks::CreateOnHeir(const v1::Collection& collection, const v1
 }
 
 absl::Status LostChunks::TakeBack(const v1::Chunk& chunk, v1::LostChunk* lost) {
-  v1::TakeBackStep step;
-  v1::TakeBack& entry = *step.mutable_entry();
-  entry.mutable_move()->set_migration_id(lost->way_back());
-  entry.mutable_move()->set_attempt(UINT32_MAX);
-  entry.set_collection_id(lost->collection_id());
-  entry.set_copy_id(lost->copy_id());
-  *entry.mutable_range() = chunk.range();
-  entry.set_token(lost->hidden_token());
   // The operator has vouched that a removed shard is stopped.
   const bool may_have_lease = node_.Read([&](const State& state) {
     return !state.IsRemoved(chunk.shard()) && HasMissedForcedRollback(state, chunk.shard());
   });
   const auto known = leases_end_.find(lost->id());
   if (may_have_lease && known != leases_end_.end() && node_.clock()->Now() < known->second) return absl::OkStatus();
-  TERRANE_ASSIGN_OR_RETURN(const migration::StepAnswer answer, TellHeir(node_, lost->heir(), step));
+  TERRANE_ASSIGN_OR_RETURN(const migration::StepAnswer answer,
+                           TellHeir(node_, lost->heir(), StepToTakeBack(chunk, *lost)));
   // From here on, neither this service nor the old shard renews the lease.
   if (may_have_lease && leases_end_.try_emplace(lost->id(), node_.clock()->Now() + kWaitForWindowLease).second)
     return absl::OkStatus();
@@ -125,6 +131,8 @@ absl::Status LostChunks::Step(v1::LostChunk lost) {
     advance.set_from(v1::LostChunk::INDEXING);
     return Commit(std::move(command));
   }
+  if (lost.hidden_token() != 0)
+    TERRANE_RETURN_IF_ERROR(TellHeir(node_, lost.heir(), StepToTakeBack(chunk, lost)).status());
   command.set_note(NoteOfOpening(collection, chunk, lost));
   command.mutable_replace_lost_chunk()->set_id(lost.id());
   command.mutable_replace_lost_chunk()->set_schema_revision(collection.schema_revision());

@@ -1,6 +1,7 @@
 #include "proxy/server/recovery_service.h"
 
 #include <algorithm>
+#include <thread>
 
 #include "absl/strings/str_join.h"
 #include "net/rpc/any_method.h"
@@ -15,6 +16,7 @@ namespace {
 
 constexpr std::chrono::seconds kTimeForReplica(1);
 constexpr std::chrono::minutes kTimeForRebuild(5);
+constexpr std::chrono::milliseconds kTimeForElection(5000);
 
 std::string GroupOf(const std::string& shard) {
   return shard.empty() ? "meta" : shard;
@@ -80,6 +82,14 @@ class RecoveryService final : public v1::Recovery::CallbackService {
       v1::InspectGroupResponse group;
       TERRANE_RETURN_IF_ERROR(AskAll("", &group));
       const auto has_leader = [](const v1::InspectedReplica& replica) { return replica.log().has_leader(); };
+      // The processes of a new service may just have started.
+      for (const MonotonicTime end = Clock::System()->Now() + kTimeForElection;
+           !rebuild_here_ && std::ranges::any_of(group.replicas(), &v1::InspectedReplica::has_log) &&
+           std::ranges::none_of(group.replicas(), has_leader) && Clock::System()->Now() < end;) {
+        std::this_thread::sleep_for(kTimeForElection / 100);
+        group.Clear();
+        TERRANE_RETURN_IF_ERROR(AskAll("", &group));
+      }
       if (std::ranges::any_of(group.replicas(), has_leader)) {
         rpc::LeaderClient leader(&pool_, metadata_.All());
         const auto attempt = [&](const std::shared_ptr<grpc::Channel>& channel, grpc::ClientContext* inner) {

@@ -238,7 +238,9 @@ void Applier::ApplyDropCopy(Position position, const v1::DropCopy& entry, ApplyR
 
 void Applier::ApplyTakeBack(Position position, const v1::TakeBack& entry, ApplyResult* result) {
   EntryResult outcome = ownership_.ApplyTakeBack(entry, position);
-  if (outcome.outcome == Outcome::kApplied) {
+  const OwnedChunk* const chunk = ownership_.Find(CopyId(entry.copy_id()), FromProto(entry.range()));
+  // The step is repeated before a chunk opens, because a command may have loaded or deleted documents since.
+  if (outcome.ok() && chunk != nullptr && chunk->IsHidden() && chunk->token == Token(entry.token())) {
     history_.NoteArrival(CollectionId(entry.collection_id()), FromProto(entry.range()), entry_time_, std::nullopt);
     history_.SetImports(ImportsOf(ownership_, options_.shard, feature_level()));
   }
