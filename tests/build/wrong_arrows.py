@@ -49,7 +49,7 @@ ARROWS = {
     "relational": ["document"],
     "cutover": ["relational", "importer", "pipeline", "access"],
     "streams": ["backup"],
-    "backup": ["archive", "client"],
+    "backup": ["archive", "client", "routing"],
     "importer": ["client", "formats"],
     "tools": ["local_cluster", "access", "cutover", "streams", "importer", "geo", "health"],
 }

@@ -46,7 +46,7 @@ def outlasts_kills_and_its_store(site: Site) -> None:
     cluster = Cluster(site, "--shards", "1", "--replicas", "3", "--proxies", "3")
     cluster.run("collection", "create", "shop.orders")
     place = "s3://bucket/shop"
-    cluster.run("backup", "schedule", place, "--keep", "1h", "--every", "500ms", "--encrypt", "--wait")
+    cluster.run("backup", "schedule", place, "--keep", "24h", "--every", "500ms", "--encrypt", "--wait")
     written = 0
 
     def write(documents: int, orders: Any = None) -> None:

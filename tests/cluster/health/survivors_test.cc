@@ -43,7 +43,7 @@ TEST(SurvivorsTest, NamesTheMissingMembersAndTheNextStep) {
                   "db1:7420 and db2:7420, or check the network. If they are lost for good: terrane metadata recover",
                   HasSubstr("If they are lost for good: terrane shard recover s1"),
                   "shard s3 has no leader: this proxy reaches 0 of 1 replicas. Start the process at db4:7420, or "
-                  "check the network"));
+                  "check the network. If the disks are lost for good: terrane shard restore s3 BACKUP"));
   EXPECT_THAT(survey.status().warnings(), ElementsAre("1800 further shards were not asked"));
   ASSERT_EQ(survey.status().replicas_size(), 10);
   EXPECT_EQ(survey.status().replicas(2).last(), 50U);
